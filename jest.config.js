@@ -1,14 +1,19 @@
 'use strict'
 
+require('./test/support/environment.cjs').cleanEnvironment()
+
 const swc = { jsc: { target: 'es2022', parser: { syntax: 'typescript' } }, module: { type: 'commonjs' } }
 /** @type {import('jest').Config['transform']} */
 const transform = { '^.+\\.ts$': ['@swc/jest', swc] }
-const common = { testEnvironment: 'node', transform, moduleFileExtensions: ['ts', 'js', 'cjs', 'json'] }
+const testEnvironment = '<rootDir>/test/support/jest-environment.cjs'
+const common = { testEnvironment, transform, moduleFileExtensions: ['ts', 'js', 'cjs', 'json'] }
 const withoutBroker = '**/lab/{page,presets}.test.ts'
 
 /** @type {import('jest').Config} */
 module.exports = {
   testSequencer: '<rootDir>/test/support/longest-first.cjs',
+  // Otherwise jest would use Watchman wherever that is installed, and fail if it does not work.
+  watchman: false,
   // A worker that has nothing left to do still has to free its heap. When four do so at once on two busy cores, that
   // can take longer than the default of 500 ms, after which jest kills them and warns of a leak.
   workerGracefulExitTimeout: 5000,

@@ -5,6 +5,7 @@ import { clusterOptions } from '../test/support/chaos/cluster'
 import { faults } from '../test/support/chaos/faults'
 import { problems, stableLimitMs } from '../test/support/chaos/report'
 import { type ChaosOptions, runChaos } from '../test/support/chaos/run'
+import { cleanEnvironment } from '../test/support/environment.cjs'
 import { startKafka } from '../test/support/kafka'
 import { runMain } from '../test/support/run-main'
 import { startSecuredKafka } from '../test/support/secured'
@@ -51,4 +52,5 @@ async function main(args: string[]): Promise<number> {
   return found.length > 0 ? 1 : 0
 }
 
+cleanEnvironment()
 runMain(main)

@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals'
 import { GenericContainer } from 'testcontainers'
 import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
 import { countMoves } from '../test/support/figures'
-import { docker } from '../test/support/kafka/container'
+import { docker } from '../test/support/kafka/engine'
 import { type Ledger, partitionKey, type RecordAt } from '../test/support/ledger'
 import { type LogRecord, parseRecord } from '../test/support/program'
 import { root } from '../test/support/root'
@@ -58,7 +58,8 @@ testWithEngine(
     expect(await movedAtSize(3)).toBe(4)
 
     await group.caughtUp(500)
-    const deployedAt = Date.now()
+    // The times in the ledger are those of the containers, whose clock can differ from ours, as under Docker Desktop.
+    const deployedAt = Math.max(...ledger.handlings.map(({ start }) => start)) + 1
     // `e` has joined before any old container gets SIGTERM. `f` and `g` start while their predecessors wait for them.
     const e = await startConsumer('e', '2', ledger)
     expect(await movedAtSize(4)).toBe(0)

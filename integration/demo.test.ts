@@ -9,7 +9,7 @@ const comparable = (line: string) =>
   line.replace(/ +(who reads.*|([A-G] ){11}[A-G])$/, '').replace(/(kafkajs' default) +\d+/, '$1')
 
 test('the README shows lines that the demo prints', async () => {
-  const { child, exited, output } = startProgram(compile('scripts/demo.ts'), { NO_COLOR: '1' })
+  const { child, exited, output } = startProgram(compile('scripts/demo.ts'), {})
   await new Promise(resolve => child.once('close', resolve))
   if ((await exited) !== 0) throw new Error(`The demo has failed:\n${output.join('\n')}`)
 

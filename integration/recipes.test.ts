@@ -167,7 +167,7 @@ test('a wrapped logger gets the message first', async () => {
 })
 
 const node = (args: string[], env = {}) =>
-  execFileSync(process.execPath, args, { cwd: root, env: childEnv({ ...env, FORCE_COLOR: '0' }), encoding: 'utf8' })
+  execFileSync(process.execPath, args, { cwd: root, env: childEnv(env), encoding: 'utf8' })
 
 test('planner.mjs prints what its comment says', () => {
   const [, comment] = readFileSync(join(root, 'examples/planner.mjs'), 'utf8').split(') // ')

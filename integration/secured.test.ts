@@ -6,10 +6,9 @@ import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatter
 import type { Report } from '../src/tools/inspect/report'
 import { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
-import { javaMissing } from '../test/support/java-member'
 import type { RunningKafka } from '../test/support/kafka'
 import { fewThreads } from '../test/support/kafka/properties'
-import { passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
+import { passwords, saslSessionMs, securedMissing, startSecuredKafka } from '../test/support/secured'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
@@ -24,9 +23,9 @@ const properties = {
   'super.users': 'User:admin;User:ANONYMOUS',
 }
 
-const secured = javaMissing ? describe.skip : describe
+const secured = securedMissing ? describe.skip : describe
 
-secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
+secured(`TLS, SASL and ACLs${securedMissing ? ` (${securedMissing})` : ''}`, () => {
   let kafka: RunningKafka & { ca: string }
   let group: GroupDriver
 

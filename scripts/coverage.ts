@@ -4,26 +4,33 @@ import { join } from 'node:path'
 import { root } from '../test/support/root'
 import { run } from './run'
 
-const folder = join(root, 'build/verify/coverage')
+export const coverageFolder = join(root, 'build/verify/coverage')
 const end = 'end_of_record\n'
 
 /** The environment in which the simulation writes its counters. */
-export const counting = { NODE_V8_COVERAGE: join(folder, 'counters') }
+export const counting = { NODE_V8_COVERAGE: join(coverageFolder, 'counters') }
 /** The arguments with which jest writes its counters. */
 export const jestCoverage = [
   '--collectCoverageFrom=src/**/*.ts',
-  ...['--coverage', '--coverageProvider=v8', '--coverageReporters=lcovonly', `--coverageDirectory=${folder}/unit`],
+  ...[
+    '--coverage',
+    '--coverageProvider=v8',
+    '--coverageReporters=lcovonly',
+    `--coverageDirectory=${coverageFolder}/unit`,
+  ],
 ]
 
 /** Prints the share of lines that ran, by folder, and writes all counts to one lcov.info. Returns an exit status. */
 export async function reportCoverage(): Promise<number> {
   const c8 = ['node_modules/c8/bin/c8.js', 'report', '--merge-async', '--include=dist/**', '--reporter=lcovonly']
-  const folderFlags = [`--reports-dir=${folder}/simulation`, `--temp-directory=${counting.NODE_V8_COVERAGE}`]
+  const folderFlags = [`--reports-dir=${coverageFolder}/simulation`, `--temp-directory=${counting.NODE_V8_COVERAGE}`]
   const status = await run(process.execPath, [...c8, ...folderFlags])
   if (status !== 0) return status
-  const files = mergeLcov(['unit', 'simulation'].map(part => readFileSync(join(folder, part, 'lcov.info'), 'utf8')))
+  const files = mergeLcov(
+    ['unit', 'simulation'].map(part => readFileSync(join(coverageFolder, part, 'lcov.info'), 'utf8')),
+  )
   const lines = [...files].flatMap(([file, hits]) => [`SF:${file}`, ...[...hits].map(pair => `DA:${pair}`), end])
-  writeFileSync(join(folder, 'lcov.info'), lines.join('\n'))
+  writeFileSync(join(coverageFolder, 'lcov.info'), lines.join('\n'))
 
   const folders = new Set([...files.keys()].flatMap(file => file.match(/^src\/[^/]+\//) ?? []))
   for (const prefix of [...folders, 'src/']) {

@@ -6,10 +6,12 @@
 import { styleText } from 'node:util'
 import { fewestMoves, type Owners } from '../test/support/broker-view'
 import { GroupDriver } from '../test/support/driver'
+import { cleanEnvironment } from '../test/support/environment.cjs'
 import { countMoves } from '../test/support/figures'
 import { startKafka } from '../test/support/kafka'
 import { runMain } from '../test/support/run-main'
-import { now } from '../test/support/wait'
+import { now, withProgress } from '../test/support/wait'
+import { useColour } from './run'
 
 const partitions = 12
 
@@ -44,7 +46,8 @@ async function main(): Promise<number> {
   let before: Owners[] = []
   for (const [title, change] of steps) {
     const start = now()
-    const after = await Promise.all(groups.map(group => change(group).then(() => readers(group))))
+    const changed = Promise.all(groups.map(group => change(group).then(() => readers(group))))
+    const after = await withProgress(title.split(':')[0]!, changed)
     console.log(title)
     for (const [i, group] of groups.entries()) printStep(group, start, before[i], after[i]!)
     console.log()
@@ -81,8 +84,8 @@ const row = (group: string, moved: string | number, least: string | number, name
   `  ${group.padEnd(18)}${String(moved).padStart(7)}${String(least).padStart(16)}   ${names}`
 
 const backgrounds = ['bgBlue', 'bgGreen', 'bgMagenta', 'bgYellow', 'bgCyan', 'bgRed', 'bgWhite'] as const
-const useColour = !process.env.NO_COLOR && Boolean(process.env.FORCE_COLOR || process.stdout.isTTY)
 const cell = (name: string) =>
   useColour ? styleText(['black', backgrounds['ABCDEFG'.indexOf(name)]!], ` ${name} `) : name
 
+cleanEnvironment()
 runMain(main)

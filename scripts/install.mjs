@@ -1,16 +1,33 @@
 // Installs the packages of the lock file if they are missing, or were installed before the lock file last changed. This
 // file is JavaScript because it runs on a fresh clone, before tsx is there.
-import { spawnSync } from 'node:child_process'
-import { statSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 
 if (Number.parseInt(process.versions.node, 10) < 20) {
   console.error(`node is version ${process.versions.node}; this project needs 20 or newer`)
   process.exit(1)
 }
-const installed = statSync('node_modules/.package-lock.json', { throwIfNoEntry: false })
-if (!installed || installed.mtimeMs < statSync('package-lock.json').mtimeMs) {
-  console.error(`npm ci, because the packages are ${installed ? 'older than package-lock.json' : 'not installed'}`)
+
+const flags = [
   // No package needs its install script. Those of testcontainers' dependencies would compile optional native code.
-  const command = 'npm ci --ignore-scripts --no-audit --no-fund --loglevel=error'
-  process.exitCode = spawnSync(command, { shell: true, stdio: 'inherit' }).status ?? 1
+  '--ignore-scripts',
+  // These override NODE_ENV=production and the user's npm settings. The compilers' binaries are optional packages.
+  '--include=dev --include=optional --bin-links --package-lock --install-links=false --engine-strict=false',
+  '--no-audit --no-fund --no-progress --loglevel=error',
+]
+
+function reasonToInstall() {
+  const installed = statSync('node_modules/.package-lock.json', { throwIfNoEntry: false })
+  const { devDependencies = {} } = JSON.parse(readFileSync('package.json', 'utf8'))
+  if (!installed || Object.keys(devDependencies).some(name => !existsSync(`node_modules/${name}`)))
+    return 'not installed'
+  return installed.mtimeMs < statSync('package-lock.json').mtimeMs && 'older than package-lock.json'
+}
+
+const reason = reasonToInstall()
+if (reason) {
+  console.error(`npm ci, because the packages are ${reason}`)
+  setInterval(() => console.error(`    npm ci: still running after ${Math.round(process.uptime())} s`), 20_000).unref()
+  const npm = spawn(`npm ci ${flags.join(' ')}`, { shell: true, stdio: 'inherit' })
+  npm.once('close', status => (process.exitCode = status ?? 1))
 }

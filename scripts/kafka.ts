@@ -1,6 +1,7 @@
 /** Runs a Kafka with the examples' topics and some traffic, until SIGINT or SIGTERM. Then watchdog.ts removes both. */
 import { once } from 'node:events'
 import { ask } from '../test/support/broker-view'
+import { cleanEnvironment } from '../test/support/environment.cjs'
 import { startKafka } from '../test/support/kafka'
 import { freePort, isFree } from '../test/support/kafka/ports'
 import { startExampleTraffic } from '../test/support/program'
@@ -11,6 +12,7 @@ import { temporaryDirectory } from '../test/support/watchdog'
 /** The port to which the README's example connects. */
 const usualPort = 9092
 
+cleanEnvironment()
 runMain(async () => {
   const port = (await isFree(usualPort)) ? usualPort : await freePort()
   const kafka = await startKafka({ announce: true, ports: [port] })

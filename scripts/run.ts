@@ -4,6 +4,9 @@ import { root } from '../test/support/root'
 
 export const tsc = 'node_modules/typescript/bin/tsc'
 
+/** Whether the user wants colours. Import this before `cleanEnvironment()` hides the variables. */
+export const useColour = !process.env.NO_COLOR && Boolean(process.env.FORCE_COLOR || process.stdout.isTTY)
+
 export interface RunOptions {
   env?: NodeJS.ProcessEnv
   buffered?: boolean
@@ -12,16 +15,16 @@ export interface RunOptions {
 
 /**
  * Runs a program and resolves to its exit status, or to 1 if a signal killed it. With `buffered`, the program's
- * output is printed only when it exits, so that the output of parallel programs is not mixed. With `whenIdle`, the
+ * stdout is printed only when it exits, so that the output of parallel programs is not mixed. With `whenIdle`, the
  * program runs at the lowest CPU priority.
  */
 export function run(command: string, args: string[], { env, buffered, whenIdle }: RunOptions = {}) {
   return new Promise<number>(resolve => {
-    const stdio: StdioOptions = buffered ? ['ignore', 'pipe', 'pipe'] : 'inherit'
+    const stdio: StdioOptions = buffered ? ['ignore', 'pipe', 'inherit'] : 'inherit'
     const child = spawn(command, args, { cwd: root, stdio, env: { ...process.env, ...env } })
     if (whenIdle && child.pid) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     const chunks: Buffer[] = []
-    for (const stream of [child.stdout, child.stderr]) stream?.on('data', data => chunks.push(data))
+    child.stdout?.on('data', data => chunks.push(data))
     child.once('error', error => {
       console.error(`${command}: ${error.message}`)
       resolve(127)

@@ -1,51 +1,51 @@
 // Sets up what the tests need besides npm packages: Chromium, Prometheus, PostgreSQL, Docker, Java and Maven. System
 // packages are installed only when this runs as root on Debian, and without `--no-system-setup`. Otherwise, the tests
 // that need a missing program are skipped.
-import { existsSync, readFileSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { delimiter, dirname } from 'node:path'
 import { cached } from '../test/support/cache'
+import { engine, kafkaImage } from '../test/support/kafka'
 import { installNodeRelease, nodeImage } from '../test/support/node-releases'
-import { findPostgres } from '../test/support/postgres'
-import { root } from '../test/support/root'
+import { findChromium, findPostgres, findPrometheus, javacProblem, mavenProblem } from '../test/support/tools'
 import { output, run } from './run'
 
 const has = (command: string) => output('sh', ['-c', `command -v ${command}`]) !== undefined
 const hasEngine = () => output('docker', ['info']) !== undefined
-const hasPrometheus = () =>
-  [join(root, '.cache/prometheus'), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`))
 const mayInstall = process.getuid?.() === 0 && has('apt-get') && !process.argv.includes('--no-system-setup')
 
 /**
  * Whether `setUp` installs everything that the tests need, so that no test may be skipped. False if this process may not
- * install packages, or if the user has chosen where Kafka runs with KAFKA_BROKER or DOCKER_HOST.
+ * install packages, or if the user has chosen where Kafka runs with STICKY_TEST_BROKER or DOCKER_HOST.
  */
-export const setsUpEverything = mayInstall && !process.env.KAFKA_BROKER && !process.env.DOCKER_HOST
+export const setsUpEverything = mayInstall && !process.env.STICKY_TEST_BROKER && !process.env.DOCKER_HOST
 
 export async function setUp() {
-  const hasBrowser = process.env.CHROMIUM || ['chromium', 'chromium-browser', 'google-chrome'].some(has)
-  const missing = hasBrowser ? [] : ['chromium', 'fonts-dejavu-core']
+  const missing = findChromium() ? [] : ['chromium', 'fonts-dejavu-core']
   const needsEngine = setsUpEverything && !hasEngine()
   if (needsEngine && !has('dockerd')) missing.push('docker.io', 'iptables')
   if (setsUpEverything) {
-    if (!has('javac')) missing.push('openjdk-17-jdk-headless')
-    if (!has('mvn')) missing.push('maven')
+    if (javacProblem()) missing.push('openjdk-17-jdk-headless')
+    if (mavenProblem()) missing.push('maven')
     if (process.env.FULL && !has('docker-compose') && !output('docker', ['compose', 'version']))
       missing.push('docker-compose')
   }
   if (mayInstall) announce(missing, needsEngine)
   if (missing.length > 0) await install(missing)
   await Promise.all([ensurePrometheus(), ensurePostgres(), needsEngine && startEngine()])
-  if (process.env.KAFKA_BROKER === 'process' || !hasEngine()) return
-  await Promise.all([
-    ensureImage('KAFKA_IMAGE', { official: 'apache/kafka:4.3.1', standIn: 'localhost/kafka:4.3.1' }, 'kafka'),
-    ensureImage('NODE_IMAGE', nodeImage, 'node'),
-  ])
+  if (
+    process.env.STICKY_TEST_BROKER === 'process' ||
+    !(await engine()
+      .docker()
+      .catch(() => false))
+  )
+    return
+  await Promise.all([ensureImage('KAFKA_IMAGE', kafkaImage, 'kafka'), ensureImage('NODE_IMAGE', nodeImage, 'node')])
 }
 
 /** Says what is about to change outside the clone. */
 function announce(packages: string[], needsEngine: boolean) {
   const changes = [
-    (packages.length > 0 || !hasPrometheus() || !findPostgres()) && "update apt's package lists",
+    (packages.length > 0 || !findPrometheus() || !findPostgres()) && "update apt's package lists",
     packages.length > 0 && `install the system packages ${packages.join(', ')}`,
     needsEngine && 'start Docker, and stop it at the end',
   ].filter(Boolean)
@@ -66,7 +66,8 @@ let updated: Promise<number> | undefined
 const updatePackageLists = () => (updated ??= run('apt-get', ['update', '-qq']))
 
 async function install(packages: string[]) {
-  if (!mayInstall) return console.log(`Some tests need what is missing here: ${packages.join(' ')}`)
+  // Without `mayInstall`, only the browser is looked for.
+  if (!mayInstall) return console.log('Some tests need Chromium or Chrome. If you have one, set CHROMIUM to its path.')
   await updatePackageLists()
   const env = { DEBIAN_FRONTEND: 'noninteractive' }
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
@@ -85,7 +86,7 @@ async function unpack(name: string, listPackages: () => string[]) {
 }
 
 async function ensurePrometheus() {
-  if (hasPrometheus()) return
+  if (findPrometheus()) return
   // Some distributions have promtool in a package of its own.
   await unpack('prometheus', () => ['prometheus', ...(output('apt-cache', ['show', 'promtool']) ? ['promtool'] : [])])
 }
@@ -108,8 +109,7 @@ type Image = Record<'official' | 'standIn', string>
  */
 async function ensureImage(variable: string, { official, standIn }: Image, kind: 'kafka' | 'node') {
   if (process.env[variable]) return console.log(`${kind} image: ${process.env[variable]}, because ${variable} says so`)
-  const isPresent = output('docker', ['image', 'inspect', official]) !== undefined
-  if (isPresent || output('docker', ['pull', official], { timeout: 600_000 }) !== undefined) {
+  if (await engine().findImage([official])) {
     process.env[variable] = official
     return console.log(`${kind} image: ${official}`)
   }

@@ -1,9 +1,12 @@
-// `npm run verify` sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists.
+// `npm run verify` sets up what the tests need and runs them. With `--suite`, it runs the simulation's whole suite
+// instead, and measures the coverage. `--full` does both, and adds the long tests that CONTRIBUTING.md lists.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { newestNodeAndNpm } from '../test/support/node-releases'
 import { root } from '../test/support/root'
-import { counting, jestCoverage, reportCoverage } from './coverage'
-import { type RunOptions, run, tsc } from './run'
+import { withProgress } from '../test/support/wait'
+import { counting, coverageFolder, jestCoverage, reportCoverage } from './coverage'
+import { type RunOptions, run, tsc, useColour } from './run'
 import { setsUpEverything, setUp } from './setup'
 
 interface JestReport {
@@ -19,23 +22,48 @@ const skips: string[] = []
 /** One line for each finished step, for the summary at the end. */
 const times: string[] = []
 
-async function verify(isFull: boolean) {
+async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTests' | 'hasSuite', boolean>) {
   console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
   if (isFull) process.env.FULL = '1'
   // setUp() downloads a browser and Kafka. It is not awaited yet, so that steps that need neither can run meanwhile.
-  const ready = setUp()
-  rmSync(results, { recursive: true, force: true })
+  const ready = hasTests ? setUp() : Promise.resolve()
+  rmSync(coverageFolder, { recursive: true, force: true })
   mkdirSync(results, { recursive: true })
-  if ((await step('build', [tsx, 'scripts/build.ts', '--force', '--maps'])) !== 0) return
+  if ((await step('build', [tsx, 'scripts/build.ts', '--force', ...(hasSuite ? ['--maps'] : [])])) !== 0) return
 
-  // The simulation runs at low CPU priority, and so takes the time in which the other steps wait or use only one core.
-  // Being slowed down cannot change its results, because it runs on a virtual clock.
-  const background = { buffered: true, whenIdle: true }
-  const suite = [tsx, 'test/simulation/simulate.ts', '--suite']
-  // Each part uses all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without.
-  const simulated = step('fixed simulations', [...suite, '--part=fixed'], { ...background, env: counting }).then(() =>
-    step('random simulations', [...suite, '--part=random'], background),
-  )
+  const simulated = hasSuite ? simulateSuite() : simulate('saved')
+  if (hasTests) await checkCode(isFull)
+  // The packaging and unit tests share one jest run, so that unit tests use the second core during `npm pack`.
+  await jest(hasTests ? ['packaging', 'unit'] : ['unit'], ['--maxWorkers=2', ...(hasSuite ? jestCoverage : [])])
+  if (isFull) {
+    const env = { PATH: await newestNodeAndNpm(), FULL: undefined }
+    await jest(['packaging', 'unit'], ['--maxWorkers=2'], { env, suffix: ' on the newest Node and npm' })
+  }
+  if (hasTests) {
+    await timed('waiting for browser and Kafka', () => ready.then(() => 0))
+    // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
+    const without = isFull ? [] : ['--testPathIgnorePatterns', '/integration/long/', '/lab/presets.test']
+    // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
+    await jest(['integration', 'browser'], ['--maxWorkers=4', ...without])
+  }
+  await simulated
+  if (hasSuite) count('coverage', await timed('coverage', reportCoverage))
+}
+
+/**
+ * Runs a part of the simulation's suite at low CPU priority, so that it takes the time in which the other steps wait or
+ * use only one core. Being slowed down cannot change its results, because it runs on a virtual clock.
+ */
+function simulate(part: 'saved' | 'fixed' | 'random', env = {}) {
+  const args = [tsx, 'test/simulation/simulate.ts', '--suite', `--part=${part}`]
+  return step(`${part} simulations`, args, { buffered: true, whenIdle: true, hasProgress: true, env })
+}
+
+/** Each part uses all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
+const simulateSuite = () => simulate('fixed', counting).then(() => simulate('random'))
+
+/** The steps that need neither jest nor a broker. */
+async function checkCode(isFull: boolean) {
   await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
   await step('types', [tsc])
   await step('types of the page', [tsc, '-p', 'lab'])
@@ -43,28 +71,20 @@ async function verify(isFull: boolean) {
   // These tests replace the global timers, which jest needs for itself.
   const files = readdirSync(join(root, 'test/simulation'), { recursive: true }).map(file => `test/simulation/${file}`)
   await step('simulated brokers', [tsx, '--test', ...files.filter(file => file.endsWith('.test.ts'))])
-  // The packaging and unit tests share one jest run, so that unit tests use the second core during `npm pack`.
-  await jest(['packaging', 'unit'], ['--maxWorkers=2', ...jestCoverage])
-
-  await timed('waiting for browser and Kafka', () => ready.then(() => 0))
-  // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
-  const without = isFull ? [] : ['--testPathIgnorePatterns', '/long/', '/lab/presets.test']
-  // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
-  await Promise.all([jest(['integration', 'browser'], ['--maxWorkers=4', ...without]), simulated])
-  count('coverage', await timed('coverage', reportCoverage))
 }
 
-async function timed(name: string, action: () => Promise<number>) {
+/** @param hasProgress whether the action reports its progress by itself. */
+async function timed(name: string, action: () => Promise<number>, hasProgress = false) {
   const start = Date.now()
   console.log(`\n── ${name}`)
-  const status = await action()
+  const status = await (hasProgress ? action() : withProgress(name, action()))
   console.log(`${name}: ${status === 0 ? 'passed' : 'FAILED'} in ${secondsSince(start)}`)
   times.push(`${secondsSince(start).padStart(9)}  ${name}`)
   return status
 }
 
-async function step(name: string, args: string[], options?: RunOptions) {
-  return count(name, await timed(name, () => run(process.execPath, args, options)))
+async function step(name: string, args: string[], options?: RunOptions & { hasProgress?: boolean }) {
+  return count(name, await timed(name, () => run(process.execPath, args, options), options?.hasProgress))
 }
 
 function count(name: string, status: number) {
@@ -73,12 +93,15 @@ function count(name: string, status: number) {
   return status
 }
 
-/** Runs projects of jest.config.js, and counts each of their tests. */
-async function jest(projects: string[], flags: string[]) {
-  const project = projects.join(' and ')
-  const file = join(results, `${projects[0]}.json`)
+/** Runs projects of jest.config.js with the `node` on PATH, and counts each of their tests. */
+async function jest(projects: string[], flags: string[], { env = {}, suffix = '' } = {}) {
+  const project = projects.join(' and ') + suffix
+  const file = join(results, `${project.replaceAll(' ', '-')}.json`)
+  rmSync(file, { force: true })
   const args = ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, '--json', `--outputFile=${file}`]
-  const status = await timed(project, () => run(process.execPath, [...args, ...flags]))
+  if (useColour) args.push('--colors')
+  // With CI, jest only appends lines. Otherwise it would redraw its last lines, and erase those of the other steps.
+  const status = await timed(project, () => run('node', [...args, ...flags], { env: { ...env, CI: 'true' } }))
   if (!existsSync(file)) return failures.push(`${project}: jest wrote no report, exit status ${status}`)
   const report: JestReport = JSON.parse(readFileSync(file, 'utf8'))
   const failuresBefore = failures.length
@@ -108,6 +131,7 @@ function finish() {
 
 // Exiting, unlike dying of the signal, stops the container engine that `setUp` may have started.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
-verify(process.argv.includes('--full'))
+const [isFull, isSuite] = [process.argv.includes('--full'), process.argv.includes('--suite')]
+verify({ isFull, hasTests: isFull || !isSuite, hasSuite: isFull || isSuite })
   .catch(error => failures.push(error.stack))
   .then(finish)

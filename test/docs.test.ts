@@ -11,6 +11,7 @@ import { memberOptions, ownLoopOptions } from '../src/options'
 import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
 import { now } from '../src/timing'
+import { projectFiles } from './support/project-files'
 import { root } from './support/root'
 
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -141,19 +142,7 @@ test('all counters exist after the first rebalance, even on a follower', async (
   expect(counters.filter(({ values }) => values.length === 0).map(({ name }) => name)).toEqual([])
 })
 
-/** The names of what git, npm, the build and the tests generate. */
-const generated = /^(\.git|\.cache|node_modules|dist|build|coverage)$|\.(tgz|tsbuildinfo|log)$/
-
-const filesIn = (folder: string): string[] =>
-  readdirSync(join(root, folder), { withFileTypes: true }).flatMap(entry => {
-    if (generated.test(entry.name)) return []
-    const path = join(folder, entry.name)
-    if (entry.isDirectory()) return filesIn(path)
-    return entry.isFile() ? path : []
-  })
-
-const projectFiles = filesIn('.')
-const pages = projectFiles.filter(file => file.endsWith('.md'))
+const pages = projectFiles().filter(file => file.endsWith('.md'))
 const usersPages = pages.filter(page => dirname(page) === 'docs')
 
 /** The links of `text` into the project, with their targets as paths from the root. `text` is a part of `page`. */
@@ -191,7 +180,7 @@ test("the README links to every user's page", () => {
 })
 
 test('every page of docs/ that a comment, a script or a configuration names exists', () => {
-  const named = projectFiles.flatMap(file =>
+  const named = projectFiles().flatMap(file =>
     // A path that follows a host name belongs to a URL.
     found(read(file).replace(/https?:\S+/g, ''), /\b(docs\/[\w/-]+\.md)\b/g).map(page => ({ file, page })),
   )

@@ -15,13 +15,13 @@ concurrency:
 jobs:
   verify:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
         node: [20, 22, 24, 26]
     env:
-      KAFKA_BROKER: container
+      STICKY_TEST_BROKER: container
       KAFKA_IMAGE: apache/kafka:4.3.1
     steps:
       - uses: actions/checkout@v7
@@ -30,7 +30,7 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: sudo apt-get update # `verify` downloads Prometheus with apt-get, and PostgreSQL if it is missing
-      - run: npm run verify
+      - run: bash .ci/run # `npm run verify`, and then `npm run test:suite`
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

@@ -55,3 +55,16 @@ jobs:
         with:
           name: ${{ matrix.name }}
           path: build
+
+  macos:
+    name: unit and packaging tests on macOS
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm run build
+      - run: npx jest --selectProjects unit packaging

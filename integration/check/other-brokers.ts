@@ -1,6 +1,7 @@
 /** npx tsx integration/check/other-brokers.ts: `check` has to pass on kfake, and to fail on Tansu. */
 import { equal, ok } from 'node:assert/strict'
 import { adminOf } from '../../test/support/broker-view'
+import { cleanEnvironment } from '../../test/support/environment.cjs'
 import { type RunningBroker, startKfake, startTansu } from '../../test/support/kafka/other-brokers'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
@@ -20,6 +21,7 @@ async function checkOn(broker: RunningBroker) {
   }
 }
 
+cleanEnvironment()
 runMain(async () => {
   equal((await checkOn(await startKfake())).status, 0)
   const { status, verdicts } = await checkOn(await startTansu())

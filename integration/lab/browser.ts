@@ -3,15 +3,14 @@
  * hook, which fails a test if its page logged an error or warning, or requested a URL outside the page's own address.
  */
 
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, afterEach, expect, jest, test } from '@jest/globals'
 import { type Browser, chromium, type Page } from 'playwright-core'
+import { findChromium } from '../../test/support/tools'
 
 const root = join(__dirname, '../..')
-const paths = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
-const executablePath = process.env.CHROMIUM || paths.find(existsSync) || ''
+const executablePath = findChromium() ?? ''
 
 /** Like `test`, but skipped if there is no Chromium. */
 export const browserTest = executablePath ? test : test.skip
@@ -46,6 +45,8 @@ export async function open(url: string, { isMobile = false, ...media }: Options 
   address = href.split('#')[0]!
   page = tabs.get(isMobile) ?? (await newTab(isMobile))
   await page.emulateMedia({ reducedMotion: 'reduce', colorScheme: 'light', ...media })
+  // If only the fragment changed, the page would not be loaded again, and would keep the animations of the last test.
+  await page.goto('about:blank')
   await page.goto(href)
 }
 

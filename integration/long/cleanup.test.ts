@@ -16,8 +16,8 @@ const linesOf = (command: string, ...args: string[]): string[] =>
 /** Whether the process is still running. A zombie (state Z in `ps`) has exited already, so it counts as not running. */
 const isAlive = (pid: string) => linesOf('ps', '-o', 'stat=', '-p', pid).some(state => !state.startsWith('Z'))
 
-async function startServing(KAFKA_BROKER: string) {
-  const program = startProgram(serve, { KAFKA_BROKER })
+async function startServing(STICKY_TEST_BROKER: string) {
+  const program = startProgram(serve, { STICKY_TEST_BROKER })
   const [, BROKERS, STORE] = await until('that Kafka starts', () => {
     if (program.child.exitCode !== null) throw new Unrecoverable(program.output.join('\n'))
     return /export BROKERS=(\S+) STORE=(\S+)/.exec(program.output.join('\n')) ?? undefined
@@ -28,7 +28,7 @@ async function startServing(KAFKA_BROKER: string) {
 test.each([
   ['process', 'SIGINT'],
   ['process', 'SIGKILL'],
-  ...(process.env.KAFKA_BROKER === 'container' ? [['container', 'SIGKILL']] : []),
+  ...(process.env.STICKY_TEST_BROKER === 'container' ? [['container', 'SIGKILL']] : []),
 ])('nothing is left of a %s Kafka after %s', async (kind, signal) => {
   const { child, end, env } = await startServing(kind!)
   const children = linesOf('pgrep', '-P', String(child.pid))
@@ -66,8 +66,8 @@ test('a second Kafka says that port 9092 is in use, and cache.js counts its orde
 })
 
 test('without a container engine and Java, it exits with a message that says what to install', () => {
-  const env = { PATH: '/nonexistent', DOCKER_HOST: 'tcp://127.0.0.1:1' }
+  const env = { PATH: '/nonexistent' }
   const { status, stderr } = spawnSync(process.execPath, [serve], { env, encoding: 'utf8' })
-  expect(stderr).toMatch(/no container engine responds.*java is missing.*apt-get install/)
+  expect(stderr).toMatch(/docker is missing.*java is missing.*apt-get install/)
   expect(status).toBe(1)
 })

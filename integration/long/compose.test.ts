@@ -8,7 +8,7 @@ import { removeOnExit, spawnWatched } from '../../test/support/watchdog'
 
 const isInstalled = (command: string) => spawnSync('sh', ['-c', `${command} version`]).status === 0
 const compose = ['docker compose', 'docker-compose'].find(isInstalled)
-const testWithCompose = compose && process.env.KAFKA_BROKER === 'container' ? test : test.skip
+const testWithCompose = compose && process.env.STICKY_TEST_BROKER === 'container' ? test : test.skip
 
 const page = 'examples/README.md'
 const image = 'localhost/kafkajs-sticky-assignor-orders'

@@ -1,14 +1,14 @@
 /** Runs examples/pm2 with real PM2, and reloads workers that are slow to start. */
 import { execFile } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { createServer, get } from 'node:http'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { get } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { stableOwners } from '../../test/support/broker-view'
-import { freePort } from '../../test/support/kafka/ports'
-import { type Program, startExampleTraffic, startProgram } from '../../test/support/program'
+import { freePort, isFree } from '../../test/support/kafka/ports'
+import { installExample, type Program, startExampleTraffic, startProgram } from '../../test/support/program'
 import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import { expectStopDuringStart, stopsDuringStart } from '../../test/support/shutdown'
@@ -42,12 +42,6 @@ function ecosystemWithDelay(delayMs: number): string {
   return 'ecosystem.config.js'
 }
 
-const isFree = (port: number) =>
-  new Promise<boolean>(resolve => {
-    const server = createServer().on('error', () => resolve(false))
-    server.listen(port, () => server.close(() => resolve(true)))
-  })
-
 function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0)
@@ -57,8 +51,7 @@ function isRunning(pid: number): boolean {
 }
 
 beforeAll(async () => {
-  if (!existsSync(join(example, 'node_modules/pm2')))
-    await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: example })
+  await installExample('pm2')
   firstPort = await until('a free port for each worker', async () => {
     const port = await freePort()
     return (await Promise.all(instances.map(instance => isFree(port + instance)))).every(Boolean) && port

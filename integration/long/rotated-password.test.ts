@@ -6,11 +6,10 @@ import { deniedMs } from '../../src/cluster/failures'
 import { maxIdleMs } from '../../src/kafkajs/sockets/socket'
 import { run } from '../../test/support/cache'
 import { GroupDriver } from '../../test/support/driver'
-import { javaMissing } from '../../test/support/java-member'
 import type { RunningKafka } from '../../test/support/kafka'
 import { fetchJars, shortLivedJvm } from '../../test/support/kafka/java'
 import { fewThreads } from '../../test/support/kafka/properties'
-import { startSecuredKafka } from '../../test/support/secured'
+import { securedMissing, startSecuredKafka } from '../../test/support/secured'
 import { until } from '../../test/support/wait'
 import { temporaryDirectory } from '../../test/support/watchdog'
 
@@ -48,7 +47,7 @@ async function setPassword(password: string) {
   ])
 }
 
-const withJava = javaMissing ? test.skip : test
+const withJava = securedMissing ? test.skip : test
 
 withJava(
   'after its password is changed, a group outlasts its metadata and a member, and misses no record',

@@ -1,4 +1,5 @@
 /** Restarts in real containers, with the default `stateDirectory`. A test that waits for a session timeout fails. */
+import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, test } from '@jest/globals'
@@ -6,7 +7,7 @@ import { buildSync } from 'esbuild'
 import { GenericContainer } from 'testcontainers'
 import { stableMembers, stableOwners } from '../../test/support/broker-view'
 import { compile } from '../../test/support/compile'
-import { docker } from '../../test/support/kafka/container'
+import { docker } from '../../test/support/kafka/engine'
 import { parseRecord } from '../../test/support/program'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
@@ -16,6 +17,9 @@ import { temporaryDirectory } from '../../test/support/watchdog'
 const { network } = sharedKafka
 const { NODE_IMAGE = '' } = process.env
 const testWithEngine = network && NODE_IMAGE ? test : test.skip
+/** A rootless engine may ignore a memory limit, and the leak would then fill the machine's memory. */
+const limitsMemory = () => spawnSync('docker', ['info', '--format={{.MemoryLimit}}']).stdout.includes('true')
+const testWithMemoryLimit = network && limitsMemory() ? testWithEngine : test.skip
 
 type HostConfig = { NetworkMode?: string; [setting: string]: unknown }
 
@@ -77,7 +81,7 @@ async function saved(service: Service, directory: string, member: { assignment: 
 
 const removeAll = (...containers: Service[]) => Promise.all(containers.map(each => each.remove({ force: true })))
 
-testWithEngine(
+testWithMemoryLimit(
   "after an out-of-memory kill, Docker's restart policy brings the partitions back (needs a container engine)",
   async () => {
     const TOPIC = 'restart-docker'

@@ -2,7 +2,7 @@
  * State files under mounts and among other users. Setting those up needs root, so each test is a shell
  * script in a container of its own.
  */
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { describe, expect, test } from '@jest/globals'
@@ -11,7 +11,8 @@ import { sharedKafka } from '../../test/support/shared-kafka'
 
 const { network } = sharedKafka
 const { NODE_IMAGE = '' } = process.env
-const withEngine = network && NODE_IMAGE ? describe : describe.skip
+const hasEngine = network && NODE_IMAGE
+const withEngine = hasEngine ? describe : describe.skip
 
 /**
  * A script can use the empty directories /state and /mnt, and three commands. `$keeper` runs state-file-keeper.ts,
@@ -30,17 +31,25 @@ const preamble = `printf %s "$KEEPER" >/keeper.cjs; keeper='node /keeper.cjs'
     mount --bind /proc /mnt/$1/proc
   }`
 
-/** Returns what the keepers have said: "kept" for a state file, and for a search the number of dead processes. */
-async function asRoot(script: string): Promise<string> {
-  const env = { ...process.env, KEEPER: readFileSync(compile('src/group/testing/state-file-keeper.ts'), 'utf8') }
+/** The arguments of `docker` that run a script. */
+function containerFor(script: string): string[] {
   const labels = Object.entries(network!.labels).map(([name, value]) => `--label=${name}=${value}`)
   const mayMount = ['--cap-add=SYS_ADMIN', '--security-opt=apparmor=unconfined']
   const container = ['--rm', '--network=none', '--env=KEEPER', '--entrypoint=sh', ...labels, ...mayMount, NODE_IMAGE]
-  return (await promisify(execFile)('docker', ['run', ...container, '-ec', `${preamble}\n${script}`], { env })).stdout
+  return ['run', ...container, '-ec', `${preamble}\n${script}`]
 }
 
+/** Returns what the keepers have said: "kept" for a state file, and for a search the number of dead processes. */
+async function asRoot(script: string): Promise<string> {
+  const env = { ...process.env, KEEPER: readFileSync(compile('src/group/testing/state-file-keeper.ts'), 'utf8') }
+  return (await promisify(execFile)('docker', containerFor(script), { env })).stdout
+}
+
+/** A rootless engine refuses an overlay of a container's root. */
+const withOverlay = hasEngine && spawnSync('docker', containerFor('overlay probe')).status === 0 ? test : test.skip
+
 withEngine('with mounts and other users (needs a container engine)', () => {
-  test('a restarted container finds its dead process, though its root has a new device number', async () => {
+  withOverlay('a restarted container finds its dead process, though its root has a new device number', async () => {
     const said = await asRoot(`overlay container; chroot /mnt/container $keeper /state exit
       umount -R /mnt/container; overlay takes-the-number; overlay container
       chroot /mnt/container $keeper /state search`)
@@ -48,13 +57,13 @@ withEngine('with mounts and other users (needs a container engine)', () => {
   })
 
   describe('a living process is not taken for dead', () => {
-    test('through an overlay mount, where its socket refuses', async () => {
+    withOverlay('through an overlay mount, where its socket refuses', async () => {
       const said = await asRoot(`living; mkdir /mnt/empty /mnt/view
         mount -t overlay none -o xino=off,lowerdir=/state:/mnt/empty /mnt/view; $keeper /mnt/view search`)
       expect(said).toBe('kept0')
     })
 
-    test('by a process of the same hostname whose root is an overlay of /', async () => {
+    withOverlay('by a process of the same hostname whose root is an overlay of /', async () => {
       expect(await asRoot('living; overlay sandbox; chroot /mnt/sandbox $keeper /state search')).toBe('kept0')
     })
   })

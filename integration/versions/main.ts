@@ -3,6 +3,7 @@ import { deepEqual } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import markdownTable from 'markdown-table'
 import { GroupDriver } from '../../test/support/driver'
+import { cleanEnvironment } from '../../test/support/environment.cjs'
 import { type KafkaAddress, startKafka } from '../../test/support/kafka'
 import { type RunningBroker, startKfake } from '../../test/support/kafka/other-brokers'
 import { needsZooKeeper } from '../../test/support/kafka/process'
@@ -66,4 +67,5 @@ async function outcomeOf(kafka: KafkaAddress, name: string): Promise<string> {
   }
 }
 
+cleanEnvironment()
 runMain(main)

@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { cleanEnvironment } from '../support/environment.cjs'
 import { root } from '../support/root'
 import { runMain } from '../support/run-main'
 import { temporaryDirectory } from '../support/watchdog'
@@ -50,6 +51,7 @@ async function runTests(folder: string, mutants: Switchable[], names: RegExp, jo
   return judge
 }
 
+cleanEnvironment()
 runMain(async args => {
   const { values } = parseArgs({ args, options })
   const folder = realpathSync(temporaryDirectory('mutants'))

@@ -1,23 +1,24 @@
 /**
- * Tests the package as users get it. `npm pack` runs in an unbuilt copy of the project, and npm installs the tarball
- * into an empty project. The tests use that installation from CommonJS, an ES module, TypeScript and the command line.
- * They also check the tarball with the package linters publint and "Are the types wrong?" (attw).
+ * Tests the package as users get it. The README's command packs an unbuilt copy of the project, and npm installs the
+ * tarball into an empty project. The tests use that installation from CommonJS, an ES module, TypeScript and the command
+ * line. They also check the tarball with the package linters publint and "Are the types wrong?" (attw).
  */
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
   appendFileSync,
   cpSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, jest, test } from '@jest/globals'
 import { codeBlocks } from '../support/pages'
+import { projectFiles } from '../support/project-files'
 import { root } from '../support/root'
 import { spawnWatched, temporaryDirectory } from '../support/watchdog'
 
@@ -32,8 +33,18 @@ const read = (...path: string[]) => readFileSync(join(...path), 'utf8')
 const entries = Object.keys(JSON.parse(read(root, 'package.json')).exports)
   .filter(entry => entry !== './package.json')
   .map(entry => join('kafkajs-sticky-assignor', entry))
-/** npm gets an empty cache, so that the tests do not depend on what has been installed on the machine before. */
-const env = { ...process.env, npm_config_cache: join(directory, 'cache') }
+/**
+ * npm gets an empty cache and none of the machine's settings. `ignore-scripts` is on, as it is for many developers, and
+ * the README's commands have to work with it.
+ */
+const env = {
+  ...process.env,
+  npm_config_cache: join(directory, 'cache'),
+  npm_config_userconfig: join(directory, 'no-user-config'),
+  npm_config_globalconfig: join(directory, 'no-global-config'),
+  npm_config_update_notifier: 'false',
+  npm_config_ignore_scripts: 'true',
+}
 let tarball: string
 let files: string[]
 
@@ -50,16 +61,15 @@ function run(...call: Parameters<typeof attempt>): string {
 const node = (source: string) => run('node', ['-e', source])
 
 beforeAll(() => {
-  const tracked = run('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: root })
-  for (const file of tracked.split('\0'))
-    if (file !== '' && existsSync(join(root, file))) cpSync(join(root, file), join(clone, file))
+  for (const file of projectFiles()) cpSync(join(root, file), join(clone, file))
   // Each package is linked separately. Through a symlink to the whole folder, npm could change the real node_modules.
   cpSync(join(packages, '.package-lock.json'), join(clone, 'node_modules/.package-lock.json'))
   for (const name of readdirSync(packages))
     if (name !== '.package-lock.json') symlinkSync(join(packages, name), join(clone, 'node_modules', name))
-  const [packed] = JSON.parse(run('npm', ['pack', '--json', '--foreground-scripts=false'], { cwd: clone }))
-  tarball = join(clone, packed.filename)
-  files = packed.files.map(({ path }: { path: string }) => path)
+  const pack = /^(.*npm pack.*?) +#/m.exec(codeBlocks('README.md', 'sh').join(''))![1]!
+  run('sh', ['-c', pack.replace('/tmp', directory)], { cwd: clone })
+  tarball = join(directory, readdirSync(directory).find(name => name.endsWith('.tgz'))!)
+  files = run('tar', ['-tzf', tarball], { cwd: clone }).match(/(?<=^package\/).+/gm)!
   // Install offline. npm has to resolve the peer dependency, so it is given kafkajs as a tarball too.
   mkdirSync(app)
   writeFileSync(join(app, 'package.json'), '{"name":"app"}')
@@ -71,6 +81,12 @@ test('contains the build, both pages and the documents, and no sources or tests'
   const others = ['CHANGELOG.md', 'LICENSE', 'README.md', 'lab/dist/index.html', 'lab/dist/live.html', 'package.json']
   expect(files.filter(file => !file.startsWith('dist/')).sort()).toEqual(others)
   expect(files.filter(file => /\.test\.|testing\/|tsbuildinfo/.test(file))).toEqual([])
+})
+
+test('a bare `npm pack` builds the package too, unless the user has turned scripts off', () => {
+  rmSync(join(clone, 'dist'), { recursive: true })
+  const { status, stderr } = attempt('npm', ['pack', '--dry-run', '--ignore-scripts=false'], { cwd: clone })
+  expect([status, stderr]).toEqual([0, expect.stringContaining('dist/index.js')])
 })
 
 test('has stack traces that lead to readable code', () => {
@@ -123,10 +139,11 @@ describe('the types of every entry point compile, and fit the README', () => {
     // TypeScript 7 has no Node10 resolution any more, but attw brings TypeScript 5 along. Its command would spend most
     // of its time on checking Node's own types, so only the files of the project and its packages are checked.
     const errors = node(`
-      const ts = require('${packages}/@arethetypeswrong/core/node_modules/typescript')
+      const packages = ${JSON.stringify(packages)}
+      const ts = require(packages + '/@arethetypeswrong/core/node_modules/typescript')
       const { fileNames, options } = ts.getParsedCommandLineOfConfigFile('${project}/tsconfig.json', {}, ts.sys)
       const program = ts.createProgram(fileNames, options)
-      for (const file of program.getSourceFiles().filter(({ fileName }) => !fileName.startsWith('${packages}')))
+      for (const file of program.getSourceFiles().filter(({ fileName }) => !fileName.startsWith(packages)))
         process.stdout.write(ts.formatDiagnostics(ts.getPreEmitDiagnostics(program, file), ts.createCompilerHost(options)))`)
     expect(errors).toBe('')
   })

@@ -2,10 +2,11 @@
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
+import { downloadEnvironment } from './environment.cjs'
 import { root } from './root'
-import { say } from './wait'
+import { say, withProgress } from './wait'
 import { removeOnExit } from './watchdog'
 
 export const run = promisify(execFile)
@@ -33,7 +34,7 @@ async function fill(directory: string, build: (staging: string) => Promise<unkno
   const staging = `${directory}.${process.pid}`
   removeOnExit('directory', staging)
   mkdirSync(staging, { recursive: true })
-  await build(staging)
+  await withProgress(`preparing ${basename(directory)}`, build(staging))
   try {
     renameSync(staging, directory)
   } catch (error) {
@@ -48,12 +49,16 @@ export function contentHash(files: string[]): string {
   return hash.digest('hex').slice(0, 12)
 }
 
-/** Installs an npm package into the cache, and returns the package's folder. */
-export async function installed(name: string, version: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
-  const folder = await cached(`packages/${name.replace('/', '-')}-${version}`, staging => {
-    const quiet = ['--no-save', '--no-audit', '--no-fund', '--loglevel=error']
-    const options = { env: { ...process.env, ...env }, maxBuffer: 1e9 }
-    return run('npm', ['install', ...quiet, '--prefix', staging, `${name}@${version}`], options)
+/**
+ * Installs an npm package into the cache, and returns the package's folder. No install script runs, because the user's
+ * npm may forbid those. If the package needs its script, `complete` can run that in the package's folder.
+ */
+export async function installed(name: string, version: string, complete?: (folder: string) => Promise<unknown>) {
+  const folder = await cached(`packages/${name.replace('/', '-')}-${version}`, async staging => {
+    const flags = ['--ignore-scripts', '--engine-strict=false', '--bin-links', '--no-save', '--no-audit', '--no-fund']
+    const options = { env: downloadEnvironment(), maxBuffer: 1e9 }
+    await run('npm', ['install', ...flags, '--prefix', staging, `${name}@${version}`], options)
+    await complete?.(join(staging, 'node_modules', name))
   })
   return join(folder, 'node_modules', name)
 }

@@ -1,7 +1,8 @@
 /** Installs the Kafka clients that people use instead of kafkajs into the cache. They are no development dependencies. */
-import { delimiter, dirname, join } from 'node:path'
-import { installed } from './cache'
+import { delimiter, dirname } from 'node:path'
+import { installed, run } from './cache'
 import { compile } from './compile'
+import { downloadEnvironment } from './environment.cjs'
 import { installNodeRelease, nodeReleases } from './node-releases'
 
 /** Platformatic's client needs Node 22, and Confluent's is compiled for it. */
@@ -18,11 +19,15 @@ export async function installConfluent(): Promise<string> {
   const bin = dirname(await installNode())
   // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it
   // compile offline, with this machine's libraries and the headers in the npm package of Node 22.
-  return installed('@confluentinc/kafka-javascript', versions.confluent, {
+  const env = {
+    ...downloadEnvironment(),
     PATH: [bin, process.env.PATH].join(delimiter),
     CKJS_LINKING: 'dynamic',
-    npm_config_nodedir: join(bin, `../node_modules/node-${process.platform}-${process.arch}`),
-  })
+    npm_config_nodedir: dirname(bin),
+  }
+  return installed('@confluentinc/kafka-javascript', versions.confluent, cwd =>
+    run('npm', ['run', 'install'], { cwd, env, maxBuffer: 1e9 }),
+  )
 }
 
 /** Returns the command line of a member that uses Confluent's client. */

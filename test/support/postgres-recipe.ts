@@ -5,10 +5,11 @@ import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { CompressionTypes } from 'kafkajs'
 import { clientOf, stableOwners } from './broker-view'
-import { findPostgres, startPostgres } from './postgres'
+import { startPostgres } from './postgres'
 import { type Program, startProgram } from './program'
 import { sharedAdmin, sharedKafka } from './shared-kafka'
 import { linesOf } from './shutdown'
+import { findPostgres } from './tools'
 import { createTopics } from './topics'
 import { say, sleep, until } from './wait'
 
@@ -22,10 +23,11 @@ const requests = dirname(require.resolve('kafkajs/src/protocol/requests'))
 for (const file of readdirSync(requests, { recursive: true, encoding: 'utf8' }))
   if (/(request|response)\.js$/.test(file)) require(join(requests, file))
 
-if (!findPostgres()) say('skipped, because PostgreSQL is missing')
+const hasPostgres = findPostgres() !== undefined
+if (!hasPostgres) say('skipped, because PostgreSQL is missing')
 
 export function testRecipe(recipe: Recipe, name: string, body: (bed: Testbed) => Promise<void>): void {
-  const testWithPostgres = findPostgres() ? test.concurrent : test.skip
+  const testWithPostgres = hasPostgres ? test.concurrent : test.skip
   testWithPostgres(`${recipe}: ${name}`, async () => {
     const bed = await startTestbed(recipe)
     await body(bed).finally(bed.close)

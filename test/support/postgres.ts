@@ -1,39 +1,32 @@
 /** Runs a PostgreSQL server for one test, in a temporary folder and on a free loopback port. */
-import { chownSync, existsSync, readdirSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { chownSync } from 'node:fs'
+import { join } from 'node:path'
 import { run } from './cache'
 import { freePort } from './kafka/ports'
 import { root } from './root'
+import { findPostgres, librariesIn, unpackedPostgres } from './tools'
 import { Unrecoverable, until } from './wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from './watchdog'
 
-const unpacked = join(root, '.cache/postgresql')
 const NOBODY = 65534
-const entriesOf = (folder: string) => (existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [])
+/** The server refuses to run as root. */
+const isRoot = process.getuid?.() === 0
 
-/** The folder with `postgres` and `initdb`: in `.cache/` if `npm run verify` put them there, else the system's. */
-export const findPostgres = () =>
-  [unpacked, '']
-    .flatMap(prefix => entriesOf(`${prefix}/usr/lib/postgresql`).map(version => `${version}/bin`))
-    .concat(process.env.PATH?.split(delimiter) ?? [])
-    .find(folder => existsSync(`${folder}/postgres`) && existsSync(`${folder}/initdb`))
-
-/** Returns the programs' folder and environment. Another user may not get into `.cache/`, so it is copied. */
+/** Returns the programs' folder and environment. For root, it copies them, as NOBODY may not get into `.cache/`. */
 async function provide(folder: string) {
   const bin = findPostgres()!
-  if (!bin.startsWith(unpacked)) return { bin, env: { LC_ALL: 'C' } }
-  const copy = join(folder, 'programs')
-  await run('cp', ['-a', unpacked, copy])
-  await run('chmod', ['a+rx', copy])
-  const LD_LIBRARY_PATH = [`${copy}/lib`, `${copy}/usr/lib`].flatMap(entriesOf).join(delimiter)
-  return { bin: bin.replace(unpacked, copy), env: { LC_ALL: 'C', LD_LIBRARY_PATH } }
+  if (!bin.startsWith(unpackedPostgres)) return { bin, env: { LC_ALL: 'C' } }
+  const programs = isRoot ? join(folder, 'programs') : unpackedPostgres
+  if (isRoot) {
+    await run('cp', ['-a', unpackedPostgres, programs])
+    await run('chmod', ['a+rx', programs])
+  }
+  return { bin: bin.replace(unpackedPostgres, programs), env: { LC_ALL: 'C', ...librariesIn(programs) } }
 }
 
 export async function startPostgres() {
   const cwd = temporaryDirectory('postgres')
   const { bin, env } = await provide(cwd)
-  // The server refuses to run as root.
-  const isRoot = process.getuid?.() === 0
   if (isRoot) chownSync(cwd, NOBODY, NOBODY)
   const options = { cwd, env, ...(isRoot && { uid: NOBODY, gid: NOBODY }) }
   await run(`${bin}/initdb`, ['-D', 'data', '-U', 'postgres', '--auth=trust', '--encoding=UTF8', '--no-sync'], options)

@@ -1,7 +1,9 @@
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { run } from './cache'
+import { downloadEnvironment } from './environment.cjs'
 import { root } from './root'
+import { withProgress } from './wait'
 import { spawnWatched } from './watchdog'
 
 /** One parsed line of the JSON log that an example program writes with pino. */
@@ -33,7 +35,8 @@ export function startProgram(
 /** Installs the packages of an example that has a lock file of its own, and returns the example's folder. */
 export async function installExample(name: string): Promise<string> {
   const cwd = join(root, 'examples', name)
-  await run(process.execPath, [join(root, 'scripts/install.mjs')], { cwd })
+  const installing = run(process.execPath, [join(root, 'scripts/install.mjs')], { cwd, env: downloadEnvironment() })
+  await withProgress(`installing the packages of examples/${name}`, installing)
   return cwd
 }
 

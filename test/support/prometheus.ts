@@ -1,13 +1,11 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from './kafka/ports'
 import { root } from './root'
+import { findPrometheus } from './tools'
 import { spawnWatched, temporaryDirectory } from './watchdog'
 
-/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else the system's. */
-export const prometheusBin = [join(root, '.cache/prometheus/usr/bin'), '/usr/bin'].find(folder =>
-  existsSync(`${folder}/prometheus`),
-)
+export const prometheusBin = findPrometheus()
 
 /** Starts Prometheus, which scrapes `ports` and evaluates the example's alert rules every second. */
 export async function spawnPrometheus(ports: number[]) {

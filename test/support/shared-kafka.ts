@@ -5,7 +5,7 @@ import { GroupDriver, type GroupOptions } from './driver'
 import type { KafkaAddress } from './kafka'
 
 /** The broker that all test files share. A test that kills or configures brokers calls `startKafka` instead. */
-export const sharedKafka: KafkaAddress = JSON.parse(process.env.SHARED_KAFKA!)
+export const sharedKafka: KafkaAddress = JSON.parse(process.env.STICKY_TEST_SHARED_KAFKA!)
 
 export const sharedAdmin = adminOf(sharedKafka)
 beforeAll(() => sharedAdmin.connect())

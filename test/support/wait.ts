@@ -1,4 +1,4 @@
-/** The time in ms on the machine's monotonic clock. All processes share it, so their timestamps can be compared. */
+/** The time in ms on the machine's monotonic clock. Node's processes share it, so their timestamps can be compared. */
 export const now = (): number => Number(process.hrtime.bigint() / 1000n) / 1000
 
 export const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
@@ -13,6 +13,16 @@ export function sayAs(name: string): void {
 /** Prints a progress line to stderr. It avoids console.log, to which jest adds several lines about the caller. */
 export function say(text: string): void {
   process.stderr.write(`    ${prefix}${text}\n`)
+}
+
+/** How often a long step says that it is still running. */
+export const progressMs = 20_000
+
+/** Waits for `work`, and meanwhile says every `progressMs` for how long `what` has been running. */
+export function withProgress<T>(what: string, work: Promise<T>): Promise<T> {
+  const start = now()
+  const timer = setInterval(() => say(`${what}: still running after ${seconds(now() - start)}`), progressMs)
+  return work.finally(() => clearInterval(timer))
 }
 
 /** Throw this from the `probe` of `until` to end the wait at once, when the condition can no longer come true. */

@@ -44,12 +44,8 @@ export function temporaryDirectory(prefix: string): string {
   return directory
 }
 
-/** The environment of a child that talks only to local brokers. Loading extra certificates slows each start of Node. */
-export const childEnv = (changes?: NodeJS.ProcessEnv) => ({
-  ...process.env,
-  NODE_EXTRA_CA_CERTS: undefined,
-  ...changes,
-})
+/** This process' environment with some `changes`. */
+export const childEnv = (changes?: NodeJS.ProcessEnv) => ({ ...process.env, ...changes })
 
 export type WatchedProcess = ReturnType<typeof spawnWatched>
 

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
+import { cleanEnvironment } from '../../support/environment.cjs'
 import { root } from '../../support/root'
 import { Config } from '../scenarios/harness/config'
 import { firstDifference } from './difference'
 import { type Edit, plant } from './planted'
 import { runAll } from './pool'
 import { matchingScripts, randomCalls, randomService, type Task } from './tasks'
+
+cleanEnvironment()
 
 async function differencesFrom(otherModule: string, tasks: Task[]) {
   const differences: unknown[] = []

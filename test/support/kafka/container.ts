@@ -1,41 +1,21 @@
 import { randomBytes } from 'node:crypto'
-import { GenericContainer, getContainerRuntimeClient, Wait } from 'testcontainers'
+import { GenericContainer, Wait } from 'testcontainers'
 import { removeOnExit } from '../watchdog'
+import { docker } from './engine'
 import { brokerHeap, shortLivedJvm } from './java'
 import { freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
 
-// testcontainers normally starts a container named Ryuk that removes leftover containers. Ryuk's image cannot be pulled
-// on every machine, so Ryuk is disabled, and ../watchdog.ts removes the containers instead.
-process.env.TESTCONTAINERS_RYUK_DISABLED ??= 'true'
-
 const readyText = 'Kafka Server started'
 
-/** Returns a client of the container engine, or rejects if no engine responds. */
-export async function docker() {
-  const { dockerode } = (await getContainerRuntimeClient()).container
-  if (!process.env.DOCKER_HOST) return dockerode
-  // If the engine at DOCKER_HOST does not respond, testcontainers silently connects to the default socket instead. The
-  // user has asked for one particular engine, so check that the client is connected to that engine.
-  const { socketPath, host } = dockerode.modem as { socketPath?: string; host?: string }
-  const wanted = new URL(process.env.DOCKER_HOST)
-  if (wanted.protocol === 'unix:' ? socketPath === wanted.pathname : host === wanted.hostname) return dockerode
-  throw new Error(`no container engine responds at ${wanted}`)
-}
-
-/** Returns the first of the images that the engine has or can pull. */
-export async function findImage(images: string[]): Promise<string | undefined> {
-  const engine = await docker()
-  for (const name of images) {
-    const image = engine.getImage(name)
-    const isPresent = () => image.inspect().catch(() => false)
-    if (await isPresent()) return name
-    const progress = await engine.pull(name).catch(() => undefined)
-    if (progress) await new Promise(resolve => engine.modem.followProgress(progress, resolve))
-    if (await isPresent()) return name
+/** A broker that only this machine can reach. It has no password, and testcontainers publishes on every address. */
+class BrokerContainer extends GenericContainer {
+  constructor(image: string, port: number) {
+    super(image)
+    this.createOpts.ExposedPorts = { '9092/tcp': {} }
+    this.hostConfig.PortBindings = { '9092/tcp': [{ HostIp: '127.0.0.1', HostPort: String(port) }] }
   }
-  return undefined
 }
 
 export async function startContainerKafka(image: string, options: KafkaOptions): Promise<RunningKafka> {
@@ -59,8 +39,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
       'inter.broker.listener.name': 'NETWORK',
     })
     const jvm = { KAFKA_HEAP_OPTS: brokerHeap.join(' '), KAFKA_JVM_PERFORMANCE_OPTS: shortLivedJvm.join(' ') }
-    const container = await new GenericContainer(image)
-      .withExposedPorts({ container: 9092, host: port })
+    const container = await new BrokerContainer(image, port)
       .withEnvironment({ ...environment, ...jvm })
       .withNetworkAliases(host)
       .withWaitStrategy(Wait.forLogMessage(readyText))

@@ -2,7 +2,9 @@
 import { readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { cached, contentHash, run } from '../cache'
+import { downloadEnvironment } from '../environment.cjs'
 import { root } from '../root'
+import { javaProblem, mavenProblem } from '../tools'
 import { KafkaUnavailable } from './types'
 
 const pom = join(root, 'test/support/kafka/pom.xml')
@@ -20,39 +22,38 @@ export const shortLivedJvm = [
 ]
 export const brokerHeap = ['-Xms128m', '-Xmx256m']
 
-export async function checkJava(): Promise<void> {
-  const { stderr } = await run('java', ['-version']).catch(() => ({ stderr: '' }))
-  const version = /version "(\d+)/.exec(stderr)?.[1]
-  if (Number(version) >= 17) return
-  throw new KafkaUnavailable(
-    `java is ${version ? `version ${version}` : 'missing'}; a broker needs Java 17 or newer (Debian: apt-get install openjdk-17-jre-headless)`,
-  )
+/** @throws KafkaUnavailable if this machine's Java cannot run a broker. */
+export function checkJava(): void {
+  const problem = javaProblem()
+  if (problem) throw new KafkaUnavailable(`${problem} (Debian: apt-get install openjdk-17-jre-headless)`)
 }
 
 /** Returns a directory with the jars of Kafka's broker and client. The default version is that of pom.xml. */
 export function fetchJars(version?: string): Promise<string> {
   return cached(`kafka/jars-${contentHash([pom])}${version ? `-${version}` : ''}`, async staging => {
+    const problem = mavenProblem()
+    if (problem) throw new KafkaUnavailable(`${problem} (Debian: apt-get install maven)`)
     const args = ['-B', '-q', '-f', pom, copyDependencies, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`]
     // Exclude the SLF4J bindings that Kafka before 4.0 depends on. They could override the binding in pom.xml and leave
     // the broker's log empty, and tests read that log to see when the broker has started.
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
-    const env = { MAVEN_OPTS: shortLivedJvm.join(' '), ...process.env }
+    const env = { MAVEN_OPTS: shortLivedJvm.join(' '), ...downloadEnvironment() }
     await run('mvn', args, { env }).catch(error => {
-      throw new KafkaUnavailable(
-        error.code === 'ENOENT'
-          ? 'mvn is missing: it fetches the broker (Debian: apt-get install maven)'
-          : `mvn could not fetch the jars: ${error.stdout || error.message}`,
-      )
+      throw new KafkaUnavailable(`mvn could not fetch the jars: ${error.stdout || error.message}`)
     })
   })
 }
 
 /** Compiles a folder of the project against Kafka's jars. Returns the JVM arguments that go before the class name. */
 export async function compileJava(folder: string): Promise<string[]> {
-  const sources = readdirSync(join(root, folder)).map(name => join(root, folder, name))
+  const sources = readdirSync(join(root, folder)).flatMap(name =>
+    name.endsWith('.java') ? join(root, folder, name) : [],
+  )
   const jars = `${await fetchJars()}/*`
+  // The `java` on PATH may be older than the `javac`.
+  const flags = [...shortLivedJvm.map(flag => `-J${flag}`), '--release', '17', '-proc:none']
   const classes = await cached(`java-${contentHash(sources)}`, staging =>
-    run('javac', [...shortLivedJvm.map(flag => `-J${flag}`), '-proc:none', '-cp', jars, '-d', staging, ...sources]),
+    run('javac', [...flags, '-cp', jars, '-d', staging, ...sources]),
   )
   // Log4j's simple logger writes only errors, and to stderr. That keeps stdout free for the program's JSON.
   const logger = '-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory'

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { askUntil } from '../broker-view'
 import { cached, contentHash, run } from '../cache'
+import { downloadEnvironment } from '../environment.cjs'
 import { root } from '../root'
 import { spawnWatched } from '../watchdog'
 import { freePort } from './ports'
@@ -36,7 +37,7 @@ export async function startTansu(): Promise<RunningBroker> {
 }
 
 function build(tool: string, args: string[]): Promise<unknown> {
-  return run(tool, args, { maxBuffer: 1e9 }).catch(error => {
+  return run(tool, args, { env: downloadEnvironment(), maxBuffer: 1e9 }).catch(error => {
     throw new KafkaUnavailable(error.code === 'ENOENT' ? `${tool} is missing: it builds the broker` : error.message)
   })
 }

@@ -18,7 +18,7 @@ export const needsZooKeeper = (version: string): boolean => version.localeCompar
 /** @throws KafkaUnavailable if Java or Maven is missing. */
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
-  await checkJava()
+  checkJava()
   const jvm = [...brokerHeap, ...shortLivedJvm, '-Dlog4j2.level=INFO', '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')
   const quorumPorts = await Promise.all(Array.from({ length: count }, freePort))
