@@ -12,7 +12,8 @@ const flags = [
   // No package needs its install script. Those of testcontainers' dependencies would compile optional native code.
   '--ignore-scripts',
   // These override NODE_ENV=production and the user's npm settings. The compilers' binaries are optional packages.
-  '--include=dev --include=optional --bin-links --package-lock --install-links=false --engine-strict=false',
+  '--include=dev --include=optional --bin-links --package-lock --engine-strict=false',
+  '--install-links=false --install-strategy=hoisted',
   '--no-audit --no-fund --no-progress --loglevel=error',
 ]
 
@@ -28,6 +29,8 @@ const reason = reasonToInstall()
 if (reason) {
   console.error(`npm ci, because the packages are ${reason}`)
   setInterval(() => console.error(`    npm ci: still running after ${Math.round(process.uptime())} s`), 20_000).unref()
-  const npm = spawn(`npm ci ${flags.join(' ')}`, { shell: true, stdio: 'inherit' })
+  // npm 11 passes the user's `allow-scripts` to a script in this variable, and then refuses to install while it is set.
+  const env = { ...process.env, npm_config_allow_scripts: undefined }
+  const npm = spawn(`npm ci ${flags.join(' ')}`, { shell: true, stdio: 'inherit', env })
   npm.once('close', status => (process.exitCode = status ?? 1))
 }

@@ -4,10 +4,14 @@ import { root } from '../test/support/root'
 
 export const tsc = 'node_modules/typescript/bin/tsc'
 
+/** Whether a variable turns something on or off. Undefined if the variable is not set. */
+export const isOn = (value: string | undefined) => (value ? !['0', 'false'].includes(value) : undefined)
+
 /** Whether the user wants colours. Import this before `cleanEnvironment()` hides the variables. */
-export const useColour = !process.env.NO_COLOR && Boolean(process.env.FORCE_COLOR || process.stdout.isTTY)
+export const useColour = !process.env.NO_COLOR && (isOn(process.env.FORCE_COLOR) ?? Boolean(process.stdout.isTTY))
 
 export interface RunOptions {
+  /** The program's whole environment. Default: that of this process. */
   env?: NodeJS.ProcessEnv
   buffered?: boolean
   whenIdle?: boolean
@@ -21,7 +25,7 @@ export interface RunOptions {
 export function run(command: string, args: string[], { env, buffered, whenIdle }: RunOptions = {}) {
   return new Promise<number>(resolve => {
     const stdio: StdioOptions = buffered ? ['ignore', 'pipe', 'inherit'] : 'inherit'
-    const child = spawn(command, args, { cwd: root, stdio, env: { ...process.env, ...env } })
+    const child = spawn(command, args, { cwd: root, stdio, env })
     if (whenIdle && child.pid) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     const chunks: Buffer[] = []
     child.stdout?.on('data', data => chunks.push(data))

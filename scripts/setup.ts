@@ -20,7 +20,7 @@ const mayInstall = process.getuid?.() === 0 && has('apt-get') && !process.argv.i
 export const setsUpEverything = mayInstall && !process.env.STICKY_TEST_BROKER && !process.env.DOCKER_HOST
 
 export async function setUp() {
-  const missing = findChromium() ? [] : ['chromium', 'fonts-dejavu-core']
+  const missing = findChromium() || process.env.CHROMIUM ? [] : ['chromium', 'fonts-dejavu-core']
   const needsEngine = setsUpEverything && !hasEngine()
   if (needsEngine && !has('dockerd')) missing.push('docker.io', 'iptables')
   if (setsUpEverything) {
@@ -69,7 +69,7 @@ async function install(packages: string[]) {
   // Without `mayInstall`, only the browser is looked for.
   if (!mayInstall) return console.log('Some tests need Chromium or Chrome. If you have one, set CHROMIUM to its path.')
   await updatePackageLists()
-  const env = { DEBIAN_FRONTEND: 'noninteractive' }
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
 }
 
@@ -109,13 +109,14 @@ type Image = Record<'official' | 'standIn', string>
  */
 async function ensureImage(variable: string, { official, standIn }: Image, kind: 'kafka' | 'node') {
   if (process.env[variable]) return console.log(`${kind} image: ${process.env[variable]}, because ${variable} says so`)
-  if (await engine().findImage([official])) {
-    process.env[variable] = official
-    return console.log(`${kind} image: ${official}`)
+  const found = await engine().findImage([official])
+  if (found) {
+    process.env[variable] = found
+    return console.log(`${kind} image: ${found}`)
   }
   console.log(`${kind} image: a stand-in, ${standIn}, because ${official} is not here and cannot be pulled`)
   // The stand-in gets the `node` on PATH, which has to be the version that the image's name says.
   const node = kind === 'node' ? await installNodeRelease(nodeImage.release) : process.execPath
-  const env = { PATH: [dirname(node), process.env.PATH].join(delimiter) }
+  const env = { ...process.env, PATH: [dirname(node), process.env.PATH].join(delimiter) }
   if ((await run('bash', ['.ci/images/build.sh', kind, standIn], { env })) === 0) process.env[variable] = standIn
 }

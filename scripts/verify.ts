@@ -2,11 +2,12 @@
 // instead, and measures the coverage. `--full` does both, and adds the long tests that CONTRIBUTING.md lists.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { testEnvironment } from '../test/support/environment.cjs'
 import { newestNodeAndNpm } from '../test/support/node-releases'
 import { root } from '../test/support/root'
 import { withProgress } from '../test/support/wait'
 import { counting, coverageFolder, jestCoverage, reportCoverage } from './coverage'
-import { type RunOptions, run, tsc, useColour } from './run'
+import { isOn, type RunOptions, run, tsc, useColour } from './run'
 import { setsUpEverything, setUp } from './setup'
 
 interface JestReport {
@@ -56,7 +57,12 @@ async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTest
  */
 function simulate(part: 'saved' | 'fixed' | 'random', env = {}) {
   const args = [tsx, 'test/simulation/simulate.ts', '--suite', `--part=${part}`]
-  return step(`${part} simulations`, args, { buffered: true, whenIdle: true, hasProgress: true, env })
+  return step(`${part} simulations`, args, {
+    buffered: true,
+    whenIdle: true,
+    hasProgress: true,
+    env: { ...process.env, ...env },
+  })
 }
 
 /** Each part uses all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
@@ -83,8 +89,10 @@ async function timed(name: string, action: () => Promise<number>, hasProgress = 
   return status
 }
 
+/** Runs a Node program, by default in the environment of a test. jest and the simulation clean theirs by themselves. */
 async function step(name: string, args: string[], options?: RunOptions & { hasProgress?: boolean }) {
-  return count(name, await timed(name, () => run(process.execPath, args, options), options?.hasProgress))
+  const action = () => run(process.execPath, args, { env: testEnvironment(), ...options })
+  return count(name, await timed(name, action, options?.hasProgress))
 }
 
 function count(name: string, status: number) {
@@ -101,7 +109,9 @@ async function jest(projects: string[], flags: string[], { env = {}, suffix = ''
   const args = ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, '--json', `--outputFile=${file}`]
   if (useColour) args.push('--colors')
   // With CI, jest only appends lines. Otherwise it would redraw its last lines, and erase those of the other steps.
-  const status = await timed(project, () => run('node', [...args, ...flags], { env: { ...env, CI: 'true' } }))
+  const status = await timed(project, () =>
+    run('node', [...args, ...flags], { env: { ...process.env, ...env, CI: 'true' } }),
+  )
   if (!existsSync(file)) return failures.push(`${project}: jest wrote no report, exit status ${status}`)
   const report: JestReport = JSON.parse(readFileSync(file, 'utf8'))
   const failuresBefore = failures.length
@@ -118,7 +128,7 @@ async function jest(projects: string[], flags: string[], { env = {}, suffix = ''
 const secondsSince = (start: number) => `${((Date.now() - start) / 1000).toFixed(1)} s`
 
 function finish() {
-  const maySkip = !process.env.CI && !setsUpEverything
+  const maySkip = !isOn(process.env.CI) && !setsUpEverything
   console.log(`\n${times.join('\n')}\nverify took ${secondsSince(began)}\n`)
   for (const each of skips)
     if (maySkip) console.log(`skipped  ${each}`)

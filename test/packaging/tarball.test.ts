@@ -12,6 +12,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -154,8 +155,17 @@ describe('the command', () => {
   const command = join(app, 'node_modules/.bin/kafkajs-sticky-assignor')
   const inspectNothing = ['inspect', '--brokers', '127.0.0.1:1', '--group', 'g']
 
+  // /tmp may be mounted with `noexec`, so only the project's own copy is started as a program, and the others by `node`.
+  test('is executable', () => {
+    const built = join(root, 'dist/tools/main.js')
+    expect([statSync(command).mode & 0o111, read(command)]).toEqual([0o111, read(built).replace(/\/\/# source.*/, '')])
+    expect(run(built, ['plan'], { input: request })).toContain('assignment')
+  })
+
   test('plan', () => {
-    const { status, stdout } = attempt(command, ['plan', '--jsonl'], { input: `${request}\nnonsense\n${request}\n` })
+    const { status, stdout } = attempt('node', [command, 'plan', '--jsonl'], {
+      input: `${request}\nnonsense\n${request}\n`,
+    })
     expect(status).toBe(2)
     const responses = stdout.trimEnd().split('\n')
     const planned = { assignment: { a: { t: [0] } }, moved: 1 }
@@ -165,13 +175,15 @@ describe('the command', () => {
 
   test('inspect', () => {
     writeFileSync(join(app, 'request.json'), request)
-    expect(run(command, ['inspect', '--replay', 'request.json', '--add', '1'])).toContain('What if 1 member joins')
+    expect(run('node', [command, 'inspect', '--replay', 'request.json', '--add', '1'])).toContain(
+      'What if 1 member joins',
+    )
     const refused = { status: 1, stderr: expect.stringContaining('connection refused') }
-    expect(attempt(command, inspectNothing)).toMatchObject(refused)
+    expect(attempt('node', [command, ...inspectNothing])).toMatchObject(refused)
   })
 
   test('lab', async () => {
-    const lab = spawnWatched(command, ['lab'], { stdio: ['ignore', 'pipe', 'inherit'] })
+    const lab = spawnWatched('node', [command, 'lab'], { stdio: ['ignore', 'pipe', 'inherit'] })
     const [output] = await once(lab.child.stdout!, 'data')
     const page = await fetch(/http:\S+/.exec(output)![0])
       .then(response => response.text())
@@ -182,9 +194,9 @@ describe('the command', () => {
   test('needs kafkajs only to read from a cluster, and says so', () => {
     cpSync(join(app, 'node_modules/kafkajs-sticky-assignor'), join(directory, 'alone'), { recursive: true })
     const alone = join(directory, 'alone/dist/tools/main.js')
-    expect(attempt(alone, ['plan'], { input: request })).toMatchObject({ status: 0, stderr: '' })
+    expect(attempt('node', [alone, 'plan'], { input: request })).toMatchObject({ status: 0, stderr: '' })
     const stderr = 'inspect: kafkajs is not installed beside this package; npm install kafkajs\n'
-    expect(attempt(alone, inspectNothing)).toMatchObject({ status: 1, stdout: '', stderr })
+    expect(attempt('node', [alone, ...inspectNothing])).toMatchObject({ status: 1, stdout: '', stderr })
   })
 })
 

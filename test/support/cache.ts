@@ -56,7 +56,8 @@ export function contentHash(files: string[]): string {
 export async function installed(name: string, version: string, complete?: (folder: string) => Promise<unknown>) {
   const folder = await cached(`packages/${name.replace('/', '-')}-${version}`, async staging => {
     const flags = ['--ignore-scripts', '--engine-strict=false', '--bin-links', '--no-save', '--no-audit', '--no-fund']
-    const options = { env: downloadEnvironment(), maxBuffer: 1e9 }
+    // scripts/install.mjs says why this variable is removed.
+    const options = { env: { ...downloadEnvironment(), npm_config_allow_scripts: undefined }, maxBuffer: 1e9 }
     await run('npm', ['install', ...flags, '--prefix', staging, `${name}@${version}`], options)
     await complete?.(join(staging, 'node_modules', name))
   })

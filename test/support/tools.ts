@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import { delimiter, dirname, isAbsolute, join } from 'node:path'
 import { testEnvironment } from './environment.cjs'
 import { root } from './root'
 
@@ -24,17 +24,22 @@ export const javaProblem = () => problemWith('java', '17', '-version')
 export const javacProblem = () => problemWith('javac', '17', '-version')
 /** The plugin that copies Kafka's jars needs Maven 3.6.3. */
 export const mavenProblem = () => problemWith('mvn', '3.6.3')
-/** `openssl req` has had `-addext` since OpenSSL 1.1.1. The LibreSSL of macOS has it too. */
-export const opensslProblem = () => problemWith('openssl', '1.1.1', 'version')
+/** OpenSSL and LibreSSL number their versions differently, so this looks for the flag that the tests need. */
+export function opensslProblem(): string | undefined {
+  const { output } = spawnSync('openssl', ['req', '-help'], { encoding: 'utf8' })
+  return String(output).includes('-addext') ? undefined : 'openssl is missing or too old'
+}
 
-const onPath = (name: string) => (process.env.PATH ?? '').split(delimiter).map(folder => join(folder, name))
+const onPath = (name: string) =>
+  (process.env.PATH ?? '').split(delimiter).flatMap(folder => (isAbsolute(folder) ? join(folder, name) : []))
 const entriesOf = (folder: string) => (existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [])
 
-/** The path of Chromium or Chrome: the one in CHROMIUM, else the first that has the `light-dark()` of the lab's CSS. */
+/** The path of Chromium or Chrome: CHROMIUM if that is set. The lab's CSS needs `light-dark()` of version 123. */
 export function findChromium(): string | undefined {
   const onMacOs = ['Chromium', 'Google Chrome'].map(name => `/Applications/${name}.app/Contents/MacOS/${name}`)
   const paths = [...['chromium', 'chromium-browser', 'google-chrome'].flatMap(onPath), ...onMacOs]
-  return process.env.CHROMIUM || paths.find(path => !problemWith(path, '123'))
+  const { CHROMIUM } = process.env
+  return (CHROMIUM ? [CHROMIUM] : paths).find(path => !problemWith(path, '123'))
 }
 
 /** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else on PATH. */

@@ -1,10 +1,9 @@
 /** Connects to the container engine that the `docker` command uses, and gets images into it. */
 import { spawnSync } from 'node:child_process'
-import { getContainerRuntimeClient } from 'testcontainers'
+import { getContainerRuntimeClient, ImageName } from 'testcontainers'
 import { run } from '../cache'
 import { downloadEnvironment } from '../environment.cjs'
 import { root } from '../root'
-import { problemWith } from '../tools'
 import { say, withProgress } from '../wait'
 
 // testcontainers normally starts a container named Ryuk that removes leftover containers. Ryuk's image cannot be pulled
@@ -17,22 +16,19 @@ let client: ReturnType<typeof connect> | undefined
 export const docker = () => (client ??= connect())
 
 async function connect() {
-  // ../watchdog.ts needs the command to remove the containers.
-  const problem = problemWith('docker', '1')
-  if (problem) throw new Error(problem)
   // testcontainers does not read `docker context`, with which Colima and others announce their socket.
   const address = process.env.DOCKER_HOST || addressOfContext()
-  if (address) process.env.DOCKER_HOST = address
-  const silent = new Error(`no container engine responds${address ? ` at ${address}` : ''}`)
-  const { container } = await getContainerRuntimeClient().catch(() => Promise.reject(silent))
-  if (!address) return container.dockerode
-  // If the engine at DOCKER_HOST does not respond, testcontainers silently connects to the default socket instead.
-  const { socketPath, host } = container.dockerode.modem as { socketPath?: string; host?: string }
-  const { protocol, pathname, hostname } = new URL(address)
-  if (protocol === 'unix:' ? socketPath !== pathname : host !== hostname) throw silent
-  if (!['', 'localhost', '127.0.0.1'].includes(hostname))
+  // The command is asked first, because ../watchdog.ts needs it to remove the containers. testcontainers would also wait
+  // for ever for an engine that hangs, and would silently take the default socket in place of one that refuses.
+  await withProgress('asking Docker', run('docker', ['version'], { timeout: 60_000 })).catch(({ code, stderr }) => {
+    if (code === 'ENOENT') throw new Error('docker is missing')
+    const reason = /permission denied/i.test(stderr) ? ' (permission denied)' : ''
+    throw new Error(`no container engine responds${address ? ` at ${address}` : ''}${reason}`)
+  })
+  if (address && !/^(unix:|tcp:\/\/(localhost|127\.0\.0\.1):)/.test(address))
     throw new Error(`the container engine at ${address} is on another host, but the broker has to be at 127.0.0.1`)
-  return container.dockerode
+  if (address) process.env.DOCKER_HOST = address
+  return (await getContainerRuntimeClient()).container.dockerode
 }
 
 /** The address of the engine that the `docker` command uses, if the command tells it. */
@@ -45,7 +41,8 @@ export function addressOfContext(): string | undefined {
 /** Returns the first of the images that the engine has or can pull. Says what it pulls, and why a pull has failed. */
 export async function findImage(images: string[]): Promise<string | undefined> {
   const engine = await docker()
-  for (const name of images) {
+  // The name gets the prefix of the user's mirror, if TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX has one.
+  for (const name of images.map(image => ImageName.fromString(image).string)) {
     const isPresent = () =>
       engine
         .getImage(name)

@@ -48,7 +48,7 @@ async function chooseImage(): Promise<{ image?: string | undefined; why: string 
   const { KAFKA_IMAGE } = process.env
   const images = KAFKA_IMAGE ? [KAFKA_IMAGE] : [kafkaImage.official, kafkaImage.standIn]
   const image = await findImage(images)
-  const why =
-    image === images[0] ? 'a container engine has that image' : `the container engine cannot pull ${images[0]}`
+  const isFirstChoice = image && (KAFKA_IMAGE || image !== kafkaImage.standIn)
+  const why = isFirstChoice ? 'a container engine has that image' : `the container engine cannot pull ${images[0]}`
   return { image, why }
 }
