@@ -11,8 +11,6 @@ import { sharedKafka } from '../../test/support/shared-kafka'
 
 const { network } = sharedKafka
 const { NODE_IMAGE = '' } = process.env
-const hasEngine = network && NODE_IMAGE
-const withEngine = hasEngine ? describe : describe.skip
 
 /**
  * A script can use the empty directories /state and /mnt, and three commands. `$keeper` runs state-file-keeper.ts,
@@ -45,8 +43,10 @@ async function asRoot(script: string): Promise<string> {
   return (await promisify(execFile)('docker', containerFor(script), { env })).stdout
 }
 
-/** A rootless engine refuses an overlay of a container's root. */
-const withOverlay = hasEngine && spawnSync('docker', containerFor('overlay probe')).status === 0 ? test : test.skip
+// Depending on the kernel, a rootless engine may refuse an overlay of a container's root, or any mount.
+const engineRuns = (script: string) => network && NODE_IMAGE && spawnSync('docker', containerFor(script)).status === 0
+const withEngine = engineRuns('true') ? describe : describe.skip
+const withOverlay = engineRuns('overlay probe') ? test : test.skip
 
 withEngine('with mounts and other users (needs a container engine)', () => {
   withOverlay('a restarted container finds its dead process, though its root has a new device number', async () => {
