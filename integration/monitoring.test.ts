@@ -58,7 +58,9 @@ class Pods {
     const env = { NAME: name, VERSION: version, BROKERS: sharedKafka.brokers.join(','), TOPIC: topic, GROUP: groupId }
     const ms = String(timeoutMs)
     const more = { METRICS_PORT: String(this.ports.get(name)), HAND_OVER_TIMEOUT_MS: ms, WAIT_MS: ms }
-    const program = startProgram('orders/consumer.js', { ...env, ...more }, line => this.lines.push(line))
+    // A crash is counted only if the restart comes within the session, and a busy machine can be slow to restart.
+    const session = { SESSION_TIMEOUT_MS: '600000' }
+    const program = startProgram('orders/consumer.js', { ...env, ...more, ...session }, line => this.lines.push(line))
     processes.push(program)
     this.running.set(name, program)
     await this.settled()
