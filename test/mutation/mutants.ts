@@ -37,8 +37,8 @@ export const overlap = ({ file, location: a }: Mutant, other: Mutant) =>
 
 /** Copies the sources and their unit tests into `folder`, so that the project can be edited while mutants are tested. */
 export function copyProject(folder: string): void {
-  // jest wants to find every folder that its configuration names.
-  const folders = ['src', 'test', 'lab', 'integration']
+  // jest wants to find every folder that its configuration names, and that configuration loads a file of scripts/.
+  const folders = ['src', 'test', 'lab', 'integration', 'scripts']
   for (const part of [...folders, 'package.json', 'jest.config.js', 'tsconfig.json', 'tsconfig.build.json'])
     cpSync(join(root, part), join(folder, part), { recursive: true })
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
