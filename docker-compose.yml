@@ -1,5 +1,6 @@
 # `docker compose up` runs a Kafka broker, a producer and three consumers, and logs how many partitions move with this
 # package and with kafkajs' default assigner. examples/README.md has a walkthrough.
+# `ASSIGNOR=plain docker compose up` shows the plain assigner instead of the cooperative one.
 # Needs Compose v2 or newer, or docker-compose 1.29.
 services:
   kafka:
@@ -47,6 +48,10 @@ services:
     environment: &environment
       BROKERS: kafka:19092
       LOG_LEVEL: ${LOG_LEVEL:-info}
+      # Both the consumers and the visitor, which `moves` starts, read this variable.
+      ASSIGNOR: ${ASSIGNOR:-cooperative-sticky}
+      # The warning is kafkajs' own, and harmless: see docs/troubleshooting.md.
+      NODE_OPTIONS: --disable-warning=TimeoutNegativeWarning
     depends_on:
       kafka:
         condition: service_healthy

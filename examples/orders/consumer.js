@@ -9,22 +9,25 @@ const { groupId, kafka, logger, timeouts, topic } = require('./settings')
 
 const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS, WAIT_MS = 120_000, METRICS_PORT } = process.env
 const timeoutMs = HAND_OVER_TIMEOUT_MS ? Number(HAND_OVER_TIMEOUT_MS) : undefined
-const choices = {
-  sticky: assignors.stickyAssignor,
-  'cooperative-sticky': assignors.cooperativeStickyAssignor,
-  range: assignors.rangeAssignor,
-  roundrobin: assignors.roundRobinAssignor,
-}
-if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}`)
-
-const assignor = choices[ASSIGNOR]({
-  logger,
+const reporting = { logger, metrics: prometheusMetrics({ client }) }
+const options = {
+  ...reporting,
   // Docker Compose gives a container no version. In a Kubernetes Deployment, leave this unset.
   version: VERSION,
   // How long a new version waits for an old one to stop. In the walkthrough, that is up to whoever is typing.
   takeOverTimeoutMs: Number(WAIT_MS),
-  metrics: prometheusMetrics({ client }),
-})
+}
+const choices = {
+  // The plain assigner has no hand-overs, and would warn of their options.
+  plain: () => assignors.stickyAssignor({ ...reporting, plansOnly: true }),
+  sticky: () => assignors.stickyAssignor(options),
+  'cooperative-sticky': () => assignors.cooperativeStickyAssignor(options),
+  range: () => assignors.rangeAssignor(options),
+  roundrobin: () => assignors.roundRobinAssignor(options),
+}
+if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}`)
+
+const assignor = choices[ASSIGNOR]()
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor], ...timeouts })
 
 const metricsServer = createServer(async (_, response) => {
