@@ -7,6 +7,12 @@ const swc = { jsc: { target: 'es2022', parser: { syntax: 'typescript' } }, modul
 const transform = { '^.+\\.ts$': ['@swc/jest', swc] }
 const testEnvironment = '<rootDir>/test/support/jest-environment.cjs'
 const common = { testEnvironment, transform, moduleFileExtensions: ['ts', 'js', 'cjs', 'json'] }
+/** The settings of a project whose tests can need tools. Every test of the project needs these `tools`. */
+const needing = (/** @type {string[]} */ ...tools) => ({
+  ...common,
+  testEnvironment: '<rootDir>/test/support/skipping-environment.ts',
+  testEnvironmentOptions: { tools },
+})
 const withoutBroker = '**/lab/{page,presets}.test.ts'
 
 /** @type {import('jest').Config} */
@@ -25,18 +31,26 @@ module.exports = {
       restoreMocks: true,
       roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/lab/model'],
       testMatch: ['**/*.test.ts'],
-      testPathIgnorePatterns: ['/test/packaging/', '/test/simulation/'],
+      testPathIgnorePatterns: ['/test/commands/', '/test/packaging/', '/test/simulation/'],
       // Looking up a global is slow in jest's sandbox. The inner loops of the planner and of fast-check use these
       // globals, so jest is told to pass them to each module as local variables.
       sandboxInjectedGlobals: ['Array', 'JSON', 'Map', 'Math', 'Number', 'Object', 'Set'],
     },
     // Tests of the tarball that `npm pack` makes, installed into an empty project.
     { ...common, displayName: 'packaging', roots: ['<rootDir>/test/packaging'], testMatch: ['**/*.test.ts'] },
-    // Tests of the `lab` command's web pages in a real Chromium. They are skipped if Chromium is missing.
-    { ...common, displayName: 'browser', roots: ['<rootDir>/integration'], testMatch: [withoutBroker] },
+    // Tests of the project's commands and examples that need no broker.
+    {
+      ...needing(),
+      displayName: 'commands',
+      roots: ['<rootDir>/test/commands'],
+      testMatch: ['**/*.test.ts'],
+      setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
+    },
+    // Tests of the `lab` command's web pages in a real Chromium.
+    { ...needing('Chromium'), displayName: 'browser', roots: ['<rootDir>/integration'], testMatch: [withoutBroker] },
     // Tests with a real Kafka broker, and with consumers in separate processes.
     {
-      ...common,
+      ...needing('Kafka'),
       displayName: 'integration',
       roots: ['<rootDir>/integration'],
       testMatch: ['**/*.test.ts', `!${withoutBroker}`],

@@ -9,20 +9,19 @@ import { sharedKafka } from '../test/support/shared-kafka'
 import { childEnv, temporaryDirectory } from '../test/support/watchdog'
 
 const { network } = sharedKafka
-const withEngine = network ? describe : describe.skip
 /** Podman's `docker` command has no contexts. */
 const socketOfEngine = /^unix:\/\/(.+)/.exec(addressOfContext() ?? '')?.[1]
 const withContexts = socketOfEngine ? test : test.skip
 
-/** Runs a demo that cannot get Kafka's image, and returns what it says on stderr. */
+/** Runs a demo that by default cannot get Kafka's image, and returns what it says on stderr. */
 function failedDemo(changes: NodeJS.ProcessEnv): Promise<string> {
   const env = childEnv({ STICKY_TEST_BROKER: 'container', KAFKA_IMAGE: '127.0.0.1:1/kafka:4', ...changes })
-  return run(process.execPath, [compile('scripts/demo.ts')], { env })
+  return run(process.execPath, [compile('scripts/demo/main.ts')], { env })
     .catch(error => error)
     .then(({ stderr }) => stderr)
 }
 
-withEngine('the container engine (needs a container engine)', () => {
+describe('the container engine (needs Docker)', () => {
   test('publishes the broker, which has no password, only on 127.0.0.1', async () => {
     const containers = await (await docker()).listContainers({ filters: { network: [network!.name] } })
     const published = containers.flatMap(({ Ports }) => Ports ?? []).filter(({ PublicPort }) => PublicPort)
@@ -31,6 +30,17 @@ withEngine('the container engine (needs a container engine)', () => {
 
   test('the demo says which image it pulls, and why that has failed', async () => {
     expect(await failedDemo({})).toMatch(/pulling 127.0.0.1:1\/kafka:4\n.*cannot pull \S+: .*127.0.0.1:1\/v2/s)
+  })
+
+  test("counts as missing if its broker is on another loopback, as in a dev container with the host's socket", async () => {
+    // Connections to published ports go to a port at which nobody listens. Those to the engine's socket still work.
+    const elsewhere = `import net from 'node:net'
+      const { connect } = net
+      net.connect = (to, ...rest) => connect(typeof to === 'number' ? 1 : to, ...rest)`
+    const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(elsewhere)}"`
+    expect(await failedDemo({ KAFKA_IMAGE: network!.image, NODE_OPTIONS })).toMatch(
+      /^STICKY_TEST_BROKER=container, but this process cannot reach the broker's container at \S+\n$/m,
+    )
   })
 
   withContexts('is the one of `docker context`', async () => {

@@ -8,19 +8,20 @@ import type { WhatIf } from '../src/tools/inspect/what-if'
 import { clientOf, movedBetween } from '../test/support/broker-view'
 import type { GroupDriver, Settled } from '../test/support/driver'
 import { groupFlags, inspect, runCommand } from '../test/support/inspect'
-import { javaMember, javaMissing } from '../test/support/java-member'
+import { javaMember } from '../test/support/java-member'
 import { partitionKeys } from '../test/support/ledger'
 import { sharedKafka, startGroup } from '../test/support/shared-kafka'
+import { isMissing } from '../test/support/tools'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
 
-test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is shown, predicted, saved and replayed`, async () => {
+test(`a group of kafkajs${isMissing('Java') ? '' : ', Java'} and malformed members is shown, predicted, saved and replayed`, async () => {
   const [audit, orders] = ['inspect-audit', 'inspect-orders']
   const group = await startGroup({ topics: { [audit]: 5, [orders]: 12 }, consumer: { metadataMaxAge: 1000 } })
   await group.add('ours')
   await group.settled()
   await group.add('ours-2')
-  if (!javaMissing) await group.addWith('java', {}, await javaMember())
+  if (!isMissing('Java')) await group.addWith('java', {}, await javaMember())
   await group.addWith('one-topic', { topics: [orders] })
   await group.addWith('malformed', { assigner: 'malformed' })
   const before = await group.settled()

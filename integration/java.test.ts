@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals'
 import { planFromJson } from '../src/tools/plan/plan-request'
 import type { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
-import { javaMember, javaMissing } from '../test/support/java-member'
+import { javaMember } from '../test/support/java-member'
 import { partitionKeys } from '../test/support/ledger'
 import type { AssignerName, MemberConfig } from '../test/support/member/protocol'
 import { startGroup } from '../test/support/shared-kafka'
@@ -21,9 +21,7 @@ const eager: [AssignerName, Kind, Kind][] = [
   ['sticky', 'ours', 'java'],
   ['sticky', 'java', 'ours'],
 ]
-const withJava = javaMissing ? describe.skip : describe
-
-withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
+describe('beside Java members (needs Java)', () => {
   test.each<[AssignerName, Kind, Kind]>([
     // The eager `sticky` cases run only with FULL=1, because unit tests cover it with bytes recorded from Java.
     ...(process.env.FULL ? eager : []),

@@ -1,17 +1,14 @@
 /** A real Prometheus scrapes a live group. The dashboard's own queries must give what has happened at the broker. */
 import { afterAll, expect, test } from '@jest/globals'
 import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
-import { run } from '../test/support/cache'
 import { freePort } from '../test/support/kafka/ports'
 import { type LogRecord, type Program, startProgram } from '../test/support/program'
-import { prometheusBin as bin, spawnPrometheus } from '../test/support/prometheus'
-import { root } from '../test/support/root'
+import { spawnPrometheus } from '../test/support/prometheus'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import type { WatchedProcess } from '../test/support/watchdog'
 
-const testWithPrometheus = bin ? test : test.skip
 const groupId = 'monitored'
 const topic = 'monitored'
 
@@ -97,7 +94,7 @@ class Pods {
   }
 }
 
-testWithPrometheus('the dashboard is exact although pods exit unscraped (needs Prometheus)', async () => {
+test('the dashboard is exact although pods exit unscraped (needs Prometheus)', async () => {
   await createTopics(sharedAdmin, { [topic]: 12 })
   const ports = new Map<string, number>()
   for (const name of 'ABCDEFGHI') ports.set(name, await freePort())
@@ -149,10 +146,4 @@ testWithPrometheus('the dashboard is exact although pods exit unscraped (needs P
   // No old pod stops for this one, so it takes its share when its time is up.
   await pods.start('I', 'v4', 500)
   await watch('a timeout on the dashboard', async () => expect(await shown('Hand-over timeouts')).toBe(1))
-})
-
-testWithPrometheus('the alerts fire as expected, and the configuration is valid (needs Prometheus)', async () => {
-  // No assertion is needed: promtool exits with a non-zero status if a check fails, and `run` then rejects.
-  await run(`${bin}/promtool`, ['test', 'rules', 'test/cases/alerts.yml'], { cwd: root })
-  await run(`${bin}/promtool`, ['check', 'config', 'examples/monitoring/prometheus/prometheus.yml'], { cwd: root })
 })

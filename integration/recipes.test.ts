@@ -1,7 +1,4 @@
 /** Runs the short recipes of the docs. The pages quote them from this file, and test/docs.test.ts compares the two. */
-import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals'
 import type {
   Consumer,
@@ -13,11 +10,9 @@ import type {
 } from 'kafkajs'
 import { type Assignor, cooperativeStickyAssignor, type LogFields } from '../src'
 import { clientOf, stableMembers } from '../test/support/broker-view'
-import { root } from '../test/support/root'
 import { sharedAdmin as admin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
 import { sleep, until } from '../test/support/wait'
-import { childEnv, temporaryDirectory } from '../test/support/watchdog'
 
 const kafka = clientOf(sharedKafka)
 const producer = kafka.producer()
@@ -164,21 +159,4 @@ test('a wrapped logger gets the message first', async () => {
   await start(consumerWith(assignor))
   await until('a log line', () => logger.log.mock.calls.length > 0)
   expect(logger.log).toHaveBeenCalledWith('info', expect.any(String), expect.objectContaining({ event: 'rebalance' }))
-})
-
-const node = (args: string[], env = {}) =>
-  execFileSync(process.execPath, args, { cwd: root, env: childEnv(env), encoding: 'utf8' })
-
-test('planner.mjs prints what its comment says', () => {
-  const [, comment] = readFileSync(join(root, 'examples/planner.mjs'), 'utf8').split(') // ')
-  expect(node(['examples/planner.mjs'])).toBe(comment)
-})
-
-test('--config accepts oauth-config.mjs, whose provider returns the token', () => {
-  const TOKEN_FILE = join(temporaryDirectory('token'), 'token')
-  writeFileSync(TOKEN_FILE, 'the-token\n')
-  // jest cannot load ES modules, so another process does.
-  const script = `require('./dist/tools/config-file').loadConfig('examples/oauth-config.mjs')
-    .then(({ sasl }) => sasl.oauthBearerProvider()).then(({ value }) => console.log(value))`
-  expect(node(['-e', script], { TOKEN_FILE })).toBe('the-token\n')
 })

@@ -8,7 +8,7 @@ import { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
 import type { RunningKafka } from '../test/support/kafka'
 import { fewThreads } from '../test/support/kafka/properties'
-import { passwords, saslSessionMs, securedMissing, startSecuredKafka } from '../test/support/secured'
+import { passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
@@ -23,9 +23,7 @@ const properties = {
   'super.users': 'User:admin;User:ANONYMOUS',
 }
 
-const secured = securedMissing ? describe.skip : describe
-
-secured(`TLS, SASL and ACLs${securedMissing ? ` (${securedMissing})` : ''}`, () => {
+describe('TLS, SASL and ACLs (needs Java and OpenSSL)', () => {
   let kafka: RunningKafka & { ca: string }
   let group: GroupDriver
 

@@ -1,7 +1,7 @@
 /** Tests the parts of static membership (KIP-345) that need a real broker or Java. test/simulation/ tests the rest. */
 import { expect, test } from '@jest/globals'
 import { groupFlags, runCommand } from '../test/support/inspect'
-import { javaMember, javaMissing } from '../test/support/java-member'
+import { javaMember } from '../test/support/java-member'
 import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
 import { restartStaticMember, withInstanceId } from './versions/scenarios'
@@ -53,7 +53,6 @@ test('a topic that static members add one after another ends up spread evenly', 
   await group.everyRecordOnce()
 })
 
-const withJava = javaMissing ? test.skip : test
-withJava('our static leader restarts without making a Java member rejoin', async () => {
+test('our static leader restarts without making a Java member rejoin (needs Java)', async () => {
   await restartStaticMember(await startGroup({ topics: { beside: 6 } }), ['killed', 'stays'], await javaMember())
 })

@@ -1,21 +1,23 @@
 /** Runs a Kafka with the examples' topics and some traffic, until SIGINT or SIGTERM. Then watchdog.ts removes both. */
 import { once } from 'node:events'
+import { parseArgs } from 'node:util'
 import { ask } from '../test/support/broker-view'
 import { cleanEnvironment } from '../test/support/environment.cjs'
-import { startKafka } from '../test/support/kafka'
 import { freePort, isFree } from '../test/support/kafka/ports'
 import { startExampleTraffic } from '../test/support/program'
 import { runMain } from '../test/support/run-main'
 import { createTopics } from '../test/support/topics'
 import { temporaryDirectory } from '../test/support/watchdog'
+import { setupOptions, startBroker } from './setup'
 
 /** The port to which the README's example connects. */
 const usualPort = 9092
 
 cleanEnvironment()
-runMain(async () => {
+runMain(async args => {
+  parseArgs({ args, options: setupOptions })
   const port = (await isFree(usualPort)) ? usualPort : await freePort()
-  const kafka = await startKafka({ announce: true, ports: [port] })
+  const kafka = await startBroker({ ports: [port] })
   const BROKERS = kafka.brokers.join(',')
   for (const TOPIC of ['orders', 'payments']) await startExampleTraffic({ BROKERS, TOPIC })
   await ask(kafka, admin => createTopics(admin, { invoices: 12 }))

@@ -1,11 +1,13 @@
-import { type StdioOptions, spawn, spawnSync } from 'node:child_process'
+import { execFile, type StdioOptions, spawn } from 'node:child_process'
 import { constants, setPriority } from 'node:os'
+import { downloadEnvironment } from '../test/support/environment.cjs'
 import { root } from '../test/support/root'
+import { withProgress } from '../test/support/wait'
 
 export const tsc = 'node_modules/typescript/bin/tsc'
 
 /** Whether a variable turns something on or off. Undefined if the variable is not set. */
-export const isOn = (value: string | undefined) => (value ? !['0', 'false'].includes(value) : undefined)
+const isOn = (value: string | undefined) => (value ? !['0', 'false'].includes(value) : undefined)
 
 /** Whether the user wants colours. Import this before `cleanEnvironment()` hides the variables. */
 export const useColour = !process.env.NO_COLOR && (isOn(process.env.FORCE_COLOR) ?? Boolean(process.stdout.isTTY))
@@ -40,8 +42,20 @@ export function run(command: string, args: string[], { env, buffered, whenIdle }
   })
 }
 
-/** Runs a program and returns its stdout. Returns undefined if the program is missing, fails or times out. */
-export function output(command: string, args: string[], { timeout = 20_000 } = {}) {
-  const { status, stdout } = spawnSync(command, args, { cwd: root, encoding: 'utf8', timeout })
-  return status === 0 ? stdout.trim() : undefined
+/**
+ * Runs a step of the set-up with the user's variables and some `changes`, and returns its stdout. Shows only that
+ * `what` is still running. If the program fails, the error's message has the last lines of its output.
+ */
+export function runQuietly(what: string, [command, ...args]: string[], changes?: NodeJS.ProcessEnv): Promise<string> {
+  const options = { cwd: root, env: { ...downloadEnvironment(), ...changes }, maxBuffer: 1e9 }
+  const running = new Promise<string>((resolve, reject) => {
+    const child = execFile(command!, args, options, (error, stdout, stderr) => {
+      if (!error) return resolve(stdout)
+      const lines = (stdout + stderr || error.message).trim().split(/\s*\n/)
+      reject(new Error(lines.slice(-8).join('\n    ')))
+    })
+    // Nobody would see a question, so the program must not wait for an answer.
+    child.stdin?.end()
+  })
+  return withProgress(what, running)
 }

@@ -1,7 +1,6 @@
 /** Tests the calculations of the benchmarks, because the figures in the README depend on them. */
 import { expect, test } from '@jest/globals'
-import { fewestMoves } from './support/broker-view'
-import { countMoves, waitsOf } from './support/figures'
+import { countMoves, fewestMoves, waitsOf } from './support/figures'
 import { Ledger, recordKey } from './support/ledger'
 
 test('a record waits until its first handler call, and for ever without one', () => {

@@ -24,7 +24,7 @@ if version=$(running_version); then
   exit 0
 fi
 
-for attempt in 1 2 3; do
+for _ in 1 2 3; do
   drop_stale_pid_file /var/run/docker.pid dockerd
   drop_stale_pid_file /var/run/docker/containerd/containerd.pid containerd
   setsid nohup dockerd >"$ENGINE_LOG" 2>&1 </dev/null &
@@ -37,7 +37,8 @@ for attempt in 1 2 3; do
     kill -0 "$daemon" 2>/dev/null || break
     sleep 0.2
   done
-  echo "engine: attempt $attempt to start dockerd failed:" >&2
-  tail -n 5 "$ENGINE_LOG" >&2
 done
+# dockerd's reason can be followed by other lines, such as those of iptables.
+reason=$(grep -m 1 '^failed to ' "$ENGINE_LOG" || tail -n 1 "$ENGINE_LOG")
+echo "$reason (log in $ENGINE_LOG)" >&2
 exit 1

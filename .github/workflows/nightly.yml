@@ -37,7 +37,7 @@ jobs:
             # The runner has Go and cargo, which build them.
             run: npx tsx integration/versions/main.ts --only kfake && npx tsx integration/check/other-brokers.ts
           - name: long tests
-            run: npm run test:full
+            run: npm run test:full -- --no-skips
     env:
       SEED: ${{ github.run_number }}00000
       KAFKA_IMAGE: apache/kafka:4.3.1
@@ -55,6 +55,28 @@ jobs:
         with:
           name: ${{ matrix.name }}
           path: build
+
+  # Docker cannot start in this container, so this is the one job that allows skips. It checks which ones there are.
+  only-node:
+    name: the README's commands with nothing but Node, as ${{ matrix.user }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        user: [root, node]
+    steps:
+      - uses: actions/checkout@v7
+      - shell: bash # with pipefail
+        run: |
+          git archive --prefix=project/ HEAD | docker run --rm -i --user ${{ matrix.user }} node:24-trixie-slim \
+            bash -c 'cd && tar -x && cd project && npm run demo && npm run verify; exit' | tee output.log
+      - name: root gets a real broker, and lacks only Docker
+        if: matrix.user == 'root'
+        run: test -z "$(grep -E '^(skipped |The broker was simulated)' output.log | grep -v 'for lack of Docker')"
+      - name: a user is told that there is no real broker
+        if: matrix.user == 'node'
+        run: grep '^The broker was simulated' output.log && grep '^No test has used a real broker' output.log
 
   macos:
     name: unit and packaging tests on macOS

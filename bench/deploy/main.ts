@@ -1,9 +1,8 @@
 /** `npm run bench:deploy`: Kubernetes' own controllers deploy and scale a consumer group. See bench/README.md. */
 import { delimiter, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { fewestMoves } from '../../test/support/broker-view'
 import { GroupDriver } from '../../test/support/driver'
-import { countMoves, percentile, waitsOf } from '../../test/support/figures'
+import { countMoves, fewestMoves, percentile, waitsOf } from '../../test/support/figures'
 import { partitionKey } from '../../test/support/history'
 import { type KafkaAddress, startKafka } from '../../test/support/kafka'
 import { versions } from '../../test/support/other-clients'

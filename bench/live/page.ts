@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
 import markdownTable from 'markdown-table'
 import { percentile } from '../../test/support/figures'
 import { root } from '../../test/support/root'
+import { output } from '../../test/support/system'
 
 export type Cell = string | number
 
@@ -28,7 +28,7 @@ export function medianAndRange(values: number[], format: (value: number) => stri
 export function origin(script: string, argv: string[], node = process.versions.node): string {
   const { version } = require('kafkajs/package.json') as { version: string }
   const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'test/support/kafka/pom.xml'), 'utf8'))![1]
-  const commit = execFileSync('git', ['describe', '--always', '--dirty'], { cwd: root, encoding: 'utf8' }).trim()
+  const commit = output('git', ['-C', root, 'describe', '--always', '--dirty']) ?? 'unknown'
   return `Measured by \`${['npm run', script, ...(argv.length > 0 ? ['--'] : []), ...argv].join(' ')}\` at commit ${commit} on ${new Date().toISOString().slice(0, 10)}.
 Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${node}.`
 }

@@ -5,15 +5,13 @@
 
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { afterAll, afterEach, expect, jest, test } from '@jest/globals'
+import { afterAll, afterEach, expect, jest } from '@jest/globals'
 import { type Browser, chromium, type Page } from 'playwright-core'
-import { findChromium } from '../../test/support/tools'
+import { findingOf } from '../../test/support/tools'
 
 const root = join(__dirname, '../..')
-const executablePath = findChromium() ?? ''
+const executablePath = findingOf('Chromium').location ?? ''
 
-/** Like `test`, but skipped if there is no Chromium. */
-export const browserTest = executablePath ? test : test.skip
 /** The browser tab that the last call of `open` used. */
 export let page: Page
 let browser: Browser | undefined

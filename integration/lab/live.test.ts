@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { afterEach, expect } from '@jest/globals'
+import { afterEach, expect, test } from '@jest/globals'
 import type { GroupDriver } from '../../test/support/driver'
 import { groupFlags, inspect } from '../../test/support/inspect'
 import { startGroup } from '../../test/support/shared-kafka'
 import { until } from '../../test/support/wait'
 import { withInstanceId } from '../versions/scenarios'
-import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
+import { figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 let group: GroupDriver
 let server: ChildProcess
@@ -29,7 +29,7 @@ const untilShown = (owners: ReadonlyMap<string, string>) =>
     return [...owners].every(([partition, name]) => shown[partition] === group.member(name).memberId)
   })
 
-browserTest('the page and inspect show who waits, warms up and leaves', async () => {
+test('the page and inspect show who waits, warms up and leaves (needs Chromium)', async () => {
   const options = (version: string) => ({ version, takeOverTimeoutMs: 120_000 })
   group = await startGroup({ topics: { watched: 4 }, traffic: 0, options: options('v1') })
   await group.add('old-1', 'old-2')
@@ -53,7 +53,7 @@ browserTest('the page and inspect show who waits, warms up and leaves', async ()
   await Promise.all([handingOver, group.member('old-1').stop()])
 })
 
-browserTest('the page shows versions, hand-overs and the total of moves', async () => {
+test('the page shows versions, hand-overs and the total of moves (needs Chromium)', async () => {
   const options = (version: string) => ({ version, takeOverTimeoutMs: 120_000 })
   group = await startGroup({ topics: { deployed: 4 }, traffic: 0, handOver: true, options: options('v1') })
   await group.add('old')
@@ -69,7 +69,7 @@ browserTest('the page shows versions, hand-overs and the total of moves', async 
   await screenshot('live-deploy')
 })
 
-browserTest('the page says that a member has restarted, and counts no moves for it', async () => {
+test('the page says that a member has restarted, and counts no moves for it (needs Chromium)', async () => {
   group = await startGroup({ topics: { restarted: 4 }, traffic: 0 })
   const first = await group.addWith('first', { ...withInstanceId('pod-0'), clientId: 'pod' })
   await group.settled()
@@ -80,7 +80,7 @@ browserTest('the page says that a member has restarted, and counts no moves for 
   await untilLogged('pod restarted: no partition moved')
 })
 
-browserTest('the page shows a live group, counts moves as its leader does, and survives an outage', async () => {
+test('the page shows a live group, counts moves as its leader does, and survives an outage (needs Chromium)', async () => {
   const markup = '<img src=x onerror=alert(1)>'
   group = await startGroup({ topics: { 'lab-orders': 6, 'lab-audit': 2 }, assigner: 'sticky', traffic: 0 })
   await group.add('api-1')

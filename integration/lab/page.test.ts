@@ -1,9 +1,9 @@
 /** Tests the page that compares strategies in a real browser: mouse, keyboard, screen sizes and shared URLs. */
 
-import { expect } from '@jest/globals'
+import { expect, test } from '@jest/globals'
 import { podId } from '../../lab/model/scenario'
 import { planFromJson } from '../../src/tools/plan/plan-request'
-import { board, browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
+import { board, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 // `getByRole` would compute the role of each of several hundred partitions, at each call.
 const button = (name: string) => page.locator(`//button[normalize-space(.)="${name}" or @aria-label="${name}"]`)
@@ -23,7 +23,7 @@ async function fill(fields: Record<string, string>): Promise<void> {
   for (const [label, value] of Object.entries(fields)) await field(label).fill(value)
 }
 
-browserTest('the first view compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
+test('the first view compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
   await open('')
   await page.getByText('least possible: 72').waitFor()
   const totals = (name: string) => page.locator('tr', { hasText: name }).locator('b').allTextContents()
@@ -42,7 +42,7 @@ browserTest('the first view compares a whole deploy, and its steps show who wait
   expect(states.slice(6).sort()).toEqual(['leaves · 9', 'leaves · 9', 'waits', 'waits', 'warms up', 'warms up'])
 })
 
-browserTest('the scores say what "too many" is compared with, also if that differs between strategies', async () => {
+test('the scores say what "too many" is compared with, also if that differs between strategies', async () => {
   await open('')
   await click('+ 1')
   await page.getByText('21 too many').first().waitFor()
@@ -50,7 +50,7 @@ browserTest('the scores say what "too many" is compared with, also if that diffe
   await screenshot('different-minima')
 })
 
-browserTest('buttons and keys go to other steps, and update the URL', async () => {
+test('buttons and keys go to other steps, and update the URL', async () => {
   await open('#preset=there-and-back')
   await click('Step 2: c3 joins', 'Step back')
   await untilAt('Step 1 of 2 c3 leaves')
@@ -63,7 +63,7 @@ browserTest('buttons and keys go to other steps, and update the URL', async () =
   expect(await button('Step forward').isDisabled()).toBe(true)
 })
 
-browserTest('playback can be paused, and ends at the last step', async () => {
+test('playback can be paused, and ends at the last step', async () => {
   await open('#preset=deploy&step=5')
   await click('Play')
   await untilAt(/Step [1-4] of 5/)
@@ -77,7 +77,7 @@ browserTest('playback can be paused, and ends at the last step', async () => {
   await button('Play').waitFor()
 })
 
-browserTest('an edit drops later steps, and Back restores them', async () => {
+test('an edit drops later steps, and Back restores them', async () => {
   await open('#preset=fleet&step=1')
   await click('pod-3', 'Crash')
   expect(await note()).toContain('1 of the steps had to be dropped')
@@ -88,7 +88,7 @@ browserTest('an edit drops later steps, and Back restores them', async () => {
   await untilAt('Step 2 of 2 pod-3 crashes')
 })
 
-browserTest('every kind of edit becomes a step and is stored in the URL, without treating names as HTML', async () => {
+test('every kind of edit becomes a step and is stored in the URL, without treating names as HTML', async () => {
   await open('#preset=one-crashes&step=0')
   await click('+ 1', 'api-4', 'Crash', '+ 1', 'Remove', 'api-1')
   for (const label of ['every topic', 'payments']) await field(label).uncheck()
@@ -112,7 +112,7 @@ browserTest('every kind of edit becomes a step and is stored in the URL, without
   expect(await figuresOn('sticky')).toContain('2–3')
 })
 
-browserTest('an invalid URL and impossible edits are rejected with a reason', async () => {
+test('an invalid URL and impossible edits are rejected with a reason', async () => {
   await open('#group=abc')
   expect(await note()).toContain('The URL is invalid: it is truncated')
   await click('Dismiss')
@@ -128,7 +128,7 @@ browserTest('an invalid URL and impossible edits are rejected with a reason', as
   expect(await steps()).toHaveLength(5)
 })
 
-browserTest('a group of one’s own can be deployed, and given racks', async () => {
+test('a group of one’s own can be deployed, and given racks', async () => {
   await open('#preset=worked-trace')
   await click('start with my own …')
   await fill({ Topics: 'orders=6, audit=3', Consumers: '3' })
@@ -144,7 +144,7 @@ browserTest('a group of one’s own can be deployed, and given racks', async () 
   expect(await figuresOn('sticky')).toHaveLength(4)
 })
 
-browserTest('shows both rounds of a rebalance, and why each partition moved', async () => {
+test('shows both rounds of a rebalance, and why each partition moved', async () => {
   await open('#preset=worked-trace')
   expect(await ownersOn('sticky', '.moved')).toEqual({ 't-0': 'Z', 't-1': 'Z', 't-2': 'Y', 't-6': 'Z' })
   expect(await figuresOn('cooperative-sticky')).toEqual(['4', '4', '3'])
@@ -155,7 +155,7 @@ browserTest('shows both rounds of a rebalance, and why each partition moved', as
   await board('sticky').getByTitle('t-6: X → Z, X owned 4, target 3').waitFor()
 })
 
-browserTest('copies a link and the plan request of the round shown; without a clipboard it opens a tab', async () => {
+test('copies a link and the plan request of the round shown; without a clipboard it opens a tab', async () => {
   await open('#preset=worked-trace')
   const clipboard = () => page.evaluate(() => navigator.clipboard.readText())
   await click('Copy link', '1 · revoke')
@@ -170,7 +170,7 @@ browserTest('copies a link and the plan request of the round shown; without a cl
   await tab.close()
 })
 
-browserTest.each([
+test.each([
   ['no-preference', { animatedBoards: 5, waiting: 18 }],
   ['reduce', { animatedBoards: 0, waiting: 0 }],
 ] as const)('with prefers-reduced-motion: %s, a step begins with %j', async (reducedMotion, expected) => {
@@ -187,7 +187,7 @@ browserTest.each([
   await page.locator('.coming').first().waitFor({ state: 'detached' })
 })
 
-browserTest('follows the dark colour scheme, and gives every control an accessible name', async () => {
+test('follows the dark colour scheme, and gives every control an accessible name', async () => {
   await open('#preset=fleet&step=1', { colorScheme: 'dark' })
   await click('1 · revoke', '+ consumers …')
   const background = await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor)
@@ -196,7 +196,7 @@ browserTest('follows the dark colour scheme, and gives every control an accessib
   await screenshot('dark')
 })
 
-browserTest.each([360, 768, 1280])('fits a screen %i pixels wide, with one board at a time on a phone', async width => {
+test.each([360, 768, 1280])('fits a screen %i pixels wide, with one board at a time on a phone', async width => {
   await open('#preset=there-and-back', { isMobile: true })
   await page.setViewportSize({ width, height: 844 })
   if (width < 768) await click('range')

@@ -3,12 +3,12 @@
  * assignments that `simulate` computes. Screenshots are saved in build/lab. docs/lab.png is a copy of readme.png.
  */
 
-import { expect } from '@jest/globals'
+import { expect, test } from '@jest/globals'
 import { presets } from '../../lab/model/presets'
 import { simulate } from '../../lab/model/simulate'
-import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
+import { figuresOn, open, ownersOn, page, screenshot } from './browser'
 
-browserTest.each(presets)('shows every step of preset $key', async preset => {
+test.each(presets)('shows every step of preset $key', async preset => {
   await open(`#preset=${preset.key}&step=0`)
   const runs = simulate(preset).filter(({ refusal }) => !refusal)
   for (let step = 0; step <= preset.steps.length; step++) {
@@ -23,7 +23,7 @@ browserTest.each(presets)('shows every step of preset $key', async preset => {
 })
 
 // The README's table has measured figures for 72 partitions. A picture of another group cannot contradict them.
-browserTest('takes the picture of the README', async () => {
+test('takes the picture of the README', async () => {
   await open('#preset=one-crashes')
   await page.setViewportSize({ width: 1280, height: 720 })
   const boards = await page.locator('.boards').boundingBox()

@@ -26,10 +26,10 @@ async function startServing(STICKY_TEST_BROKER: string) {
 }
 
 test.each([
-  ['process', 'SIGINT'],
-  ['process', 'SIGKILL'],
-  ...(process.env.STICKY_TEST_BROKER === 'container' ? [['container', 'SIGKILL']] : []),
-])('nothing is left of a %s Kafka after %s', async (kind, signal) => {
+  ['process', 'SIGINT', 'Java'],
+  ['process', 'SIGKILL', 'Java'],
+  ['container', 'SIGKILL', 'Docker'],
+])('nothing is left of a %s Kafka after %s (needs %s)', async (kind, signal) => {
   const { child, end, env } = await startServing(kind!)
   const children = linesOf('pgrep', '-P', String(child.pid))
   // `npm run kafka` starts at least three children: two producers and the clean-up process of test/support/watchdog.ts.
@@ -46,7 +46,7 @@ test.each([
   await until('that the store is removed', () => !existsSync(env.STORE))
 })
 
-test('a second Kafka says that port 9092 is in use, and cache.js counts its orders anew', async () => {
+test('a second Kafka says that port 9092 is in use, and cache.js counts its orders anew (needs Java)', async () => {
   const programs: Program[] = []
   async function serveAndCount() {
     const kafka = await startServing('process')
@@ -63,11 +63,4 @@ test('a second Kafka says that port 9092 is in use, and cache.js counts its orde
   } finally {
     await Promise.all(programs.map(program => program.end('SIGKILL')))
   }
-})
-
-test('without a container engine and Java, it exits with a message that says what to install', () => {
-  const env = { PATH: '/nonexistent' }
-  const { status, stderr } = spawnSync(process.execPath, [serve], { env, encoding: 'utf8' })
-  expect(stderr).toMatch(/docker is missing.*java is missing.*apt-get install/)
-  expect(status).toBe(1)
 })

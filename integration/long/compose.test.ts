@@ -1,15 +1,12 @@
 /** Pastes the walkthrough of examples/README.md into a shell, all at once, and reads what the shell prints. */
-import { spawnSync } from 'node:child_process'
 import { expect, test } from '@jest/globals'
 import { freePort } from '../../test/support/kafka/ports'
 import { codeBlocks } from '../../test/support/pages'
 import { root } from '../../test/support/root'
+import { findingOf } from '../../test/support/tools'
 import { removeOnExit, spawnWatched } from '../../test/support/watchdog'
 
-const isInstalled = (command: string) => spawnSync('sh', ['-c', `${command} version`]).status === 0
-const compose = ['docker compose', 'docker-compose'].find(isInstalled)
-const testWithCompose = compose && process.env.STICKY_TEST_BROKER === 'container' ? test : test.skip
-
+const compose = findingOf('Compose').location
 const page = 'examples/README.md'
 const image = 'localhost/kafkajs-sticky-assignor-orders'
 
@@ -25,10 +22,11 @@ async function paste(commands: string[], env: NodeJS.ProcessEnv): Promise<string
   return output
 }
 
-testWithCompose('the walkthrough shows the moves that it promises (needs an engine with compose)', async () => {
-  const project = `walk-${process.pid}`
+/** Returns the variables of a Compose project that is removed at the exit. */
+async function newProject(name: string) {
+  const project = `${name}-${process.pid}`
   removeOnExit('label', `com.docker.compose.project=${project}`)
-  const env = {
+  return {
     COMPOSE_PROJECT_NAME: project,
     KAFKA_PORT: String(await freePort()),
     PROMETHEUS_PORT: String(await freePort()),
@@ -37,6 +35,10 @@ testWithCompose('the walkthrough shows the moves that it promises (needs an engi
     PROMETHEUS_IMAGE: image,
     GRAFANA_IMAGE: image,
   }
+}
+
+test('the walkthrough shows the moves that it promises (needs Docker and Compose)', async () => {
+  const env = await newProject('walk')
   const steps = codeBlocks(page, 'sh')
   const down = steps.pop()!
   const output = await paste(
@@ -48,7 +50,7 @@ testWithCompose('the walkthrough shows the moves that it promises (needs an engi
       'docker compose up -d grafana',
       'test "$(docker compose ps -q consumer)" = "$running"',
       down,
-      `test -z "$(docker ps -aqf label=com.docker.compose.project=${project})"`,
+      `test -z "$(docker ps -aqf label=com.docker.compose.project=${env.COMPOSE_PROJECT_NAME})"`,
     ],
     env,
   )
@@ -70,4 +72,16 @@ testWithCompose('the walkthrough shows the moves that it promises (needs an engi
   expect(output).toContain('takes back 3 partitions')
   expect(output.match(/took over 4 partitions/g)).toHaveLength(3)
   expect(output).not.toMatch(/pull|error/i)
+})
+
+test('ASSIGNOR=plain shows the plain assigner, without a warning (needs Docker and Compose)', async () => {
+  const steps = codeBlocks(page, 'sh')
+  const env = { ...(await newProject('plain')), ASSIGNOR: 'plain' }
+  const ofVisitor = 'docker exec $(docker compose ps -q moves) node -p "\'visitor: \' + process.env.ASSIGNOR"'
+  const output = await paste([steps[0]!, 'docker compose logs', ofVisitor, steps.at(-1)!], env)
+  for (const change of ['joined', 'left']) expect(output).toContain(`(visitor ${change}): this package moved 3,`)
+  expect(output).toContain('visitor: plain')
+  // Only the plain assigner's line has no duration.
+  expect(output).toMatch(/"strategy":"sticky".*"msg":"visitor joined: moved 3 of 12 partitions"/)
+  expect(output).not.toMatch(/options-ignored|fallback-to-kafkajs|TimeoutNegativeWarning/)
 })

@@ -4,7 +4,7 @@ import { adminOf } from '../../test/support/broker-view'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { freePort } from '../../test/support/kafka/ports'
 import { type Program, startProgram } from '../../test/support/program'
-import { prometheusBin, spawnPrometheus } from '../../test/support/prometheus'
+import { spawnPrometheus } from '../../test/support/prometheus'
 import { createTopics } from '../../test/support/topics'
 import { until } from '../../test/support/wait'
 import type { WatchedProcess } from '../../test/support/watchdog'
@@ -32,9 +32,7 @@ function start(file: string, env: Record<string, string>): Program {
   return program
 }
 
-const testWithPrometheus = prometheusBin ? test : test.skip
-
-testWithPrometheus('an outage raises the alert, also on an idle topic, and it clears (needs Prometheus)', async () => {
+test('an outage raises the alert, also on an idle topic, and it clears (needs Prometheus)', async () => {
   const [node] = (await broker()).nodes
   const ports = [await freePort(), await freePort()]
   const groups = ['idle', 'orders']

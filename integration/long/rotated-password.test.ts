@@ -9,7 +9,7 @@ import { GroupDriver } from '../../test/support/driver'
 import type { RunningKafka } from '../../test/support/kafka'
 import { fetchJars, shortLivedJvm } from '../../test/support/kafka/java'
 import { fewThreads } from '../../test/support/kafka/properties'
-import { securedMissing, startSecuredKafka } from '../../test/support/secured'
+import { startSecuredKafka } from '../../test/support/secured'
 import { until } from '../../test/support/wait'
 import { temporaryDirectory } from '../../test/support/watchdog'
 
@@ -47,35 +47,30 @@ async function setPassword(password: string) {
   ])
 }
 
-const withJava = securedMissing ? test.skip : test
+test('after its password is changed, a group outlasts its metadata and a member, and misses no record (needs Java and OpenSSL)', async () => {
+  kafka = await startSecuredKafka({ properties })
+  await setPassword(sasl.password)
+  group = await GroupDriver.start(kafka, {
+    topics: { orders: 6 },
+    defaultTimeouts: true,
+    kafka: { sasl, connectionTimeout: 10_000 },
+    consumer: { metadataMaxAge },
+  })
+  const members = await group.add('a', 'b', 'c')
+  await group.settled()
 
-withJava(
-  'after its password is changed, a group outlasts its metadata and a member, and misses no record',
-  async () => {
-    kafka = await startSecuredKafka({ properties })
-    await setPassword(sasl.password)
-    group = await GroupDriver.start(kafka, {
-      topics: { orders: 6 },
-      defaultTimeouts: true,
-      kafka: { sasl, connectionTimeout: 10_000 },
-      consumer: { metadataMaxAge },
-    })
-    const members = await group.add('a', 'b', 'c')
-    await group.settled()
+  await setPassword('after')
+  const warnings = () =>
+    members.map(({ logs }) => logs.filter(({ fields }) => fields.event === 'authentication-failed').length)
+  await until('that each member fails to authenticate', () => !warnings().includes(0), {
+    timeoutMs: 3 * metadataMaxAge,
+  })
+  await group.caughtUp(deniedMs + 2000)
 
-    await setPassword('after')
-    const warnings = () =>
-      members.map(({ logs }) => logs.filter(({ fields }) => fields.event === 'authentication-failed').length)
-    await until('that each member fails to authenticate', () => !warnings().includes(0), {
-      timeoutMs: 3 * metadataMaxAge,
-    })
-    await group.caughtUp(deniedMs + 2000)
-
-    await group.member('c').stop()
-    expect((await group.settled()).moved).toBe(2)
-    await group.caughtUp(1000)
-    await group.everyRecordOnce()
-    expect(members.flatMap(({ crashes }) => crashes)).toEqual([])
-    expect(warnings()).toEqual([1, 1, 1])
-  },
-)
+  await group.member('c').stop()
+  expect((await group.settled()).moved).toBe(2)
+  await group.caughtUp(1000)
+  await group.everyRecordOnce()
+  expect(members.flatMap(({ crashes }) => crashes)).toEqual([])
+  expect(warnings()).toEqual([1, 1, 1])
+})

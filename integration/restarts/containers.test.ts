@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, test } from '@jest/globals'
 import { buildSync } from 'esbuild'
-import { GenericContainer } from 'testcontainers'
 import { stableMembers, stableOwners } from '../../test/support/broker-view'
 import { compile } from '../../test/support/compile'
+import { Container } from '../../test/support/kafka/container'
 import { docker } from '../../test/support/kafka/engine'
 import { parseRecord } from '../../test/support/program'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
@@ -16,28 +16,21 @@ import { temporaryDirectory } from '../../test/support/watchdog'
 
 const { network } = sharedKafka
 const { NODE_IMAGE = '' } = process.env
-const testWithEngine = network && NODE_IMAGE ? test : test.skip
 /** A rootless engine may ignore a memory limit, and the leak would then fill the machine's memory. */
 const limitsMemory = () => spawnSync('docker', ['info', '--format={{.MemoryLimit}}']).stdout.includes('true')
-const testWithMemoryLimit = network && limitsMemory() ? testWithEngine : test.skip
+const testWithMemoryLimit = network && limitsMemory() ? test : test.skip
 
 type HostConfig = { NetworkMode?: string; [setting: string]: unknown }
 
-/** A container with the settings of Docker's API that testcontainers has no method for. */
-class Container extends GenericContainer {
-  constructor({ NetworkMode = network!.name, ...hostConfig }: HostConfig) {
-    super(NODE_IMAGE)
-    this.withLabels(network!.labels).withNetworkMode(NetworkMode).withUser('node')
-    Object.assign(this.hostConfig, hostConfig)
-  }
-}
+const nodeContainer = ({ NetworkMode = network!.name, ...hostConfig }: HostConfig) =>
+  new Container(NODE_IMAGE, hostConfig).withLabels(network!.labels).withNetworkMode(NetworkMode).withUser('node')
 
 /** Starts service.ts as the member `NAME` of the group that reads `TOPIC`. */
 async function startService(environment: Record<string, string>, hostConfig: HostConfig = {}) {
   const source = join(temporaryDirectory('service'), 'service.cjs')
   const entryPoints = [compile('integration/restarts/service.ts')]
   buildSync({ entryPoints, bundle: true, platform: 'node', logLevel: 'error', outfile: source })
-  const started = await new Container(hostConfig)
+  const started = await nodeContainer(hostConfig)
     .withCopyFilesToContainer([{ source, target: '/service.cjs', mode: 0o644 }])
     .withEnvironment({ BROKERS: network!.brokers.join(','), ...environment })
     .withEntrypoint(['node', '/service.cjs'])
@@ -82,7 +75,7 @@ async function saved(service: Service, directory: string, member: { assignment: 
 const removeAll = (...containers: Service[]) => Promise.all(containers.map(each => each.remove({ force: true })))
 
 testWithMemoryLimit(
-  "after an out-of-memory kill, Docker's restart policy brings the partitions back (needs a container engine)",
+  "after an out-of-memory kill, Docker's restart policy brings the partitions back (needs Docker)",
   async () => {
     const TOPIC = 'restart-docker'
     await createTopics(sharedAdmin, { [TOPIC]: 6 })
@@ -108,31 +101,28 @@ testWithMemoryLimit(
   },
 )
 
-testWithEngine(
-  "a pod's new container replaces the killed one, and leaves a frozen one in the group (needs a container engine)",
-  async () => {
-    const TOPIC = 'restart-pod'
-    await createTopics(sharedAdmin, { [TOPIC]: 6 })
-    // As in Kubernetes, an idle container holds what a pod's containers share: network, hostname, IPC and /dev/shm.
-    const idle = ['node', '-e', 'setInterval(() => {}, 1e9)']
-    const sandbox = await new Container({ IpcMode: 'shareable' }).withEntrypoint(idle).start()
-    const pod = `container:${sandbox.getId()}`
-    const startInPod = (NAME: string) =>
-      startService({ NAME, TOPIC, KUBERNETES_SERVICE_HOST: '10.0.0.1' }, { NetworkMode: pod, IpcMode: pod })
-    const [first, sidecar] = await Promise.all([startInPod('app'), startInPod('sidecar')])
-    const before = await membersOf(TOPIC, 2)
+test("a pod's new container replaces the killed one, and leaves a frozen one in the group (needs Docker)", async () => {
+  const TOPIC = 'restart-pod'
+  await createTopics(sharedAdmin, { [TOPIC]: 6 })
+  // As in Kubernetes, an idle container holds what a pod's containers share: network, hostname, IPC and /dev/shm.
+  const idle = ['node', '-e', 'setInterval(() => {}, 1e9)']
+  const sandbox = await nodeContainer({ IpcMode: 'shareable' }).withEntrypoint(idle).start()
+  const pod = `container:${sandbox.getId()}`
+  const startInPod = (NAME: string) =>
+    startService({ NAME, TOPIC, KUBERNETES_SERVICE_HOST: '10.0.0.1' }, { NetworkMode: pod, IpcMode: pod })
+  const [first, sidecar] = await Promise.all([startInPod('app'), startInPod('sidecar')])
+  const before = await membersOf(TOPIC, 2)
 
-    await saved(first, '/dev/shm', before.app!)
-    await sidecar.kill({ signal: 'SIGSTOP' })
-    await removeAll(first)
-    const second = await startInPod('app')
-    const line = await until('a restart', async () => (await linesOf(second, 'member-died'))[0])
-    await sidecar.kill({ signal: 'SIGCONT' })
-    const after = await membersOf(TOPIC, 2)
+  await saved(first, '/dev/shm', before.app!)
+  await sidecar.kill({ signal: 'SIGSTOP' })
+  await removeAll(first)
+  const second = await startInPod('app')
+  const line = await until('a restart', async () => (await linesOf(second, 'member-died'))[0])
+  await sidecar.kill({ signal: 'SIGCONT' })
+  const after = await membersOf(TOPIC, 2)
 
-    expect(line).toMatchObject({ deadMember: before.app!.memberId, removed: 1, partitions: 3 })
-    expect(after).toEqual({ ...before, app: { ...before.app, memberId: after.app!.memberId } })
-    await removeAll(second, sidecar)
-    await sandbox.stop()
-  },
-)
+  expect(line).toMatchObject({ deadMember: before.app!.memberId, removed: 1, partitions: 3 })
+  expect(after).toEqual({ ...before, app: { ...before.app, memberId: after.app!.memberId } })
+  await removeAll(second, sidecar)
+  await sandbox.stop()
+})

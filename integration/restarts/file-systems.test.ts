@@ -45,10 +45,10 @@ async function asRoot(script: string): Promise<string> {
 
 // Depending on the kernel, a rootless engine may refuse an overlay of a container's root, or any mount.
 const engineRuns = (script: string) => network && NODE_IMAGE && spawnSync('docker', containerFor(script)).status === 0
-const withEngine = engineRuns('true') ? describe : describe.skip
+const withMounts = engineRuns('true') ? describe : describe.skip
 const withOverlay = engineRuns('overlay probe') ? test : test.skip
 
-withEngine('with mounts and other users (needs a container engine)', () => {
+withMounts('with mounts and other users (needs Docker)', () => {
   withOverlay('a restarted container finds its dead process, though its root has a new device number', async () => {
     const said = await asRoot(`overlay container; chroot /mnt/container $keeper /state exit
       umount -R /mnt/container; overlay takes-the-number; overlay container

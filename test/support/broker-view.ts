@@ -78,12 +78,3 @@ export function stableOwners(admin: Admin, groupId: string, size: number, topics
 export function movedBetween(before: Owners, after: Owners): string[] {
   return [...after.keys()].filter(key => before.get(key) !== after.get(key))
 }
-
-/** The fewest partitions to move from `before` to balance `members`, if they all subscribe to the same topics. */
-export function fewestMoves(before: Owners, members: string[]): number {
-  const owned = members.map(name => [...before.values()].filter(owner => owner === name).length).sort((a, b) => b - a)
-  // A member can keep as many partitions as it gets in a balanced assignment. Where the count does not divide evenly (7
-  // partitions over 3 members: 3, 2, 2), the larger shares go to the members that own the most now.
-  const share = (rank: number) => Math.ceil((before.size - rank) / members.length)
-  return before.size - owned.reduce((kept, count, rank) => kept + Math.min(count, share(rank)), 0)
-}

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
+import { installFlags, installVariables } from '../../scripts/npm-settings.cjs'
 import { downloadEnvironment } from './environment.cjs'
 import { root } from './root'
 import { say, withProgress } from './wait'
@@ -55,10 +56,8 @@ export function contentHash(files: string[]): string {
  */
 export async function installed(name: string, version: string, complete?: (folder: string) => Promise<unknown>) {
   const folder = await cached(`packages/${name.replace('/', '-')}-${version}`, async staging => {
-    const flags = ['--ignore-scripts', '--engine-strict=false', '--bin-links', '--no-save', '--no-audit', '--no-fund']
-    // scripts/install.mjs says why this variable is removed.
-    const options = { env: { ...downloadEnvironment(), npm_config_allow_scripts: undefined }, maxBuffer: 1e9 }
-    await run('npm', ['install', ...flags, '--prefix', staging, `${name}@${version}`], options)
+    const options = { env: { ...downloadEnvironment(), ...installVariables }, maxBuffer: 1e9 }
+    await run('npm', ['install', ...installFlags, '--no-save', '--prefix', staging, `${name}@${version}`], options)
     await complete?.(join(staging, 'node_modules', name))
   })
   return join(folder, 'node_modules', name)

@@ -5,7 +5,7 @@
 
 const { realpathSync } = require('node:fs')
 
-require('../../scripts/check-platform.cjs')
+require('../../scripts/check-platform.cjs').checkForTests()
 
 /** The variables that keep their values. A name that ends in `_` stands for all names that begin with it. */
 const kept = [
@@ -30,6 +30,13 @@ const fixed = {
   TMPDIR: realpathSync('/tmp'),
 }
 
+/** kafkajs sets a timer with a negative delay on every connection, and newer versions of Node warn of that. */
+const nodeOptions = '--disable-warning=TimeoutNegativeWarning'
+
+/** This process' variables, without the NODE_OPTIONS that `testEnvironment` has put in place of the developer's. */
+const variables = () =>
+  Object.entries(process.env).filter(([name, value]) => name !== 'NODE_OPTIONS' || value !== nodeOptions)
+
 /** Every other variable gets this prefix, so that no program finds it, but `downloadEnvironment` can restore it. */
 const hidden = 'STICKY_TEST_HIDDEN_'
 
@@ -41,8 +48,8 @@ const isKept = (/** @type {string} */ name) =>
  * @returns {NodeJS.ProcessEnv}
  */
 function testEnvironment() {
-  const renamed = Object.entries(process.env).map(([name, value]) => [isKept(name) ? name : hidden + name, value])
-  return { ...Object.fromEntries(renamed), ...fixed }
+  const renamed = variables().map(([name, value]) => [isKept(name) ? name : hidden + name, value])
+  return { ...Object.fromEntries(renamed), ...fixed, NODE_OPTIONS: nodeOptions }
 }
 
 /** Gives this process, and so all its children, the `testEnvironment` and the usual umask. */
@@ -59,7 +66,7 @@ function cleanEnvironment() {
  * @returns {NodeJS.ProcessEnv}
  */
 function downloadEnvironment() {
-  const restored = Object.entries(process.env).map(([name, value]) => [name.replace(hidden, ''), value])
+  const restored = variables().map(([name, value]) => [name.replace(hidden, ''), value])
   return { ...Object.fromEntries(restored), ...fixed }
 }
 

@@ -1,4 +1,5 @@
 /** Computes what a comparison of two groups shows: how often partitions moved, and how long records waited. */
+import type { Owners } from './broker-view'
 import type { Ledger } from './ledger'
 
 /** Says that a member had these partitions, written like "orders-3", at the time `at`. */
@@ -18,6 +19,15 @@ export function countMoves(holdings: Holding[], since: number): number {
       owners.set(partition, member)
     }
   return moves
+}
+
+/** The fewest partitions to move from `before` to balance `members`, if they all subscribe to the same topics. */
+export function fewestMoves(before: Owners, members: string[]): number {
+  const owned = members.map(name => [...before.values()].filter(owner => owner === name).length).sort((a, b) => b - a)
+  // A member can keep as many partitions as it gets in a balanced assignment. Where the count does not divide evenly (7
+  // partitions over 3 members: 3, 2, 2), the larger shares go to the members that own the most now.
+  const share = (rank: number) => Math.ceil((before.size - rank) / members.length)
+  return before.size - owned.reduce((kept, count, rank) => kept + Math.min(count, share(rank)), 0)
 }
 
 /**

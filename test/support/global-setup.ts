@@ -1,9 +1,11 @@
-import { javaMember, javaMissing } from './java-member'
-import { engine, startKafka } from './kafka'
+import { javaMember } from './java-member'
+import { engine, type RunningKafka, startKafka } from './kafka'
+import { DownloadFailed } from './kafka/java'
 import { fewThreads } from './kafka/properties'
+import type { BuildStandIn } from './kafka/types'
 import { nodeImage } from './node-releases'
 import { installExample } from './program'
-import { findPostgres } from './tools'
+import { isKnown, isMissing, record } from './tools'
 
 /** KIP-848 groups take their timeouts from the broker. By default, a killed member would take 45 s to expire. */
 const properties = {
@@ -14,18 +16,39 @@ const properties = {
   'group.consumer.min.heartbeat.interval.ms': '500',
 }
 
-/** Starts the broker that all integration tests share. It needs no teardown: watchdog.ts removes it when jest exits. */
-export default async function globalSetup(): Promise<void> {
-  // The jars and the example's packages are fetched here, or else several test files would fetch them at once.
-  // If the Java member cannot be built, only the tests that need it fail, when they try again.
-  const java = javaMissing || javaMember().catch(() => {})
-  const example = findPostgres() && installExample('postgres')
-  const [{ brokers, network }] = await Promise.all([startKafka({ properties, announce: true }), java, example])
+/**
+ * Starts the broker that all integration tests share, and tells child processes of it. The broker needs no teardown:
+ * watchdog.ts removes it when this process exits.
+ */
+export async function startSharedKafka(buildStandIn?: BuildStandIn): Promise<RunningKafka> {
+  const kafka = await startKafka({ properties, announce: true, buildStandIn })
+  const { brokers, network, whyNoContainer } = kafka
   process.env.STICKY_TEST_SHARED_KAFKA = JSON.stringify({ brokers, network })
   process.env.STICKY_TEST_BROKER = network ? 'container' : 'process'
-  if (!network) return
-  const { NODE_IMAGE } = process.env
-  const images = NODE_IMAGE ? [NODE_IMAGE] : [nodeImage.official, nodeImage.standIn]
-  process.env.NODE_IMAGE = (await engine().findImage(images)) ?? ''
-  process.env.KAFKA_IMAGE = network.image
+  if (network) process.env.KAFKA_IMAGE = network.image
+  record('Kafka', {})
+  record('Docker', { problem: whyNoContainer })
+  await Promise.all([network && findNodeImage(buildStandIn), isMissing('Java') || buildJavaMember()])
+  return kafka
+}
+
+async function findNodeImage(buildStandIn?: BuildStandIn): Promise<void> {
+  try {
+    process.env.NODE_IMAGE = await engine().findImage(nodeImage, buildStandIn)
+  } catch (error) {
+    record('Docker', { problem: (error as Error).message, remedy: 'set NODE_IMAGE to an image with Node 24' })
+  }
+}
+
+/** Otherwise several test files would fetch the jars at once. After a compiler's error, they try again and fail. */
+const buildJavaMember = () =>
+  javaMember().catch(error => {
+    if (error instanceof DownloadFailed) record('Java', { problem: error.message, remedy: error.remedy })
+  })
+
+/** `verify` has started the broker already, or found that there is none. jest by itself fails without a broker. */
+export default async function globalSetup(): Promise<void> {
+  if (!isKnown('Kafka')) await startSharedKafka()
+  // Otherwise several test files would install these packages at once.
+  if (!isMissing('Kafka') && !isMissing('PostgreSQL')) await installExample('postgres')
 }

@@ -9,8 +9,10 @@ import { childEnv } from './watchdog'
 /** @param started gets the process, for example to send it a signal. */
 export function runCommand(args: string[], env?: NodeJS.ProcessEnv, started?: (child: ChildProcess) => void) {
   const command = [join(root, 'dist/tools/main.js'), ...args]
+  // The tests hide kafkajs' TimeoutNegativeWarning, but a user of the tool would see it.
+  const options = { env: childEnv({ NODE_OPTIONS: undefined, ...env }) }
   return new Promise<{ status: number; stdout: string; stderr: string }>(resolve => {
-    const child = execFile(process.execPath, command, { env: childEnv(env) }, (error, stdout, stderr) =>
+    const child = execFile(process.execPath, command, options, (error, stdout, stderr) =>
       resolve({ status: error ? Number(error.code) : 0, stdout, stderr }),
     )
     started?.(child)

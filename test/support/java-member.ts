@@ -1,9 +1,5 @@
 /** Lets a test add Kafka's Java consumer to a group: `group.addWith('j', { properties }, await javaMember())`. */
 import { compileJava, shortLivedJvm } from './kafka/java'
-import { javacProblem, javaProblem, mavenProblem } from './tools'
-
-/** Why this machine cannot run a Java member, or undefined if it can. */
-export const javaMissing = javaProblem() ?? javacProblem() ?? mavenProblem()
 
 /** Compiles the Java member on first use, and returns the command line that starts it. */
 export async function javaMember(): Promise<string[]> {

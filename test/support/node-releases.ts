@@ -6,7 +6,13 @@ export const nodeReleases = { 20: '20.20.2', 22: '22.23.3', 24: '24.21.0', 26: '
 const newestNpm = '12.2.3'
 
 /** The image of the Dockerfile, and the stand-in that is built if it cannot be pulled. Both have the same major version. */
-export const nodeImage = { official: 'node:24-bookworm-slim', standIn: 'localhost/node:24', release: nodeReleases[24] }
+export const nodeImage = {
+  kind: 'node',
+  variable: 'NODE_IMAGE',
+  official: 'node:24-bookworm-slim',
+  standIn: 'localhost/node:24',
+  release: nodeReleases[24],
+} as const
 
 /** The package with Node's program for this machine. The package `node` would fetch it with an install script. */
 const system = `${process.platform}-${process.arch}`

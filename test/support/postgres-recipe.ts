@@ -9,9 +9,8 @@ import { startPostgres } from './postgres'
 import { type Program, startProgram } from './program'
 import { sharedAdmin, sharedKafka } from './shared-kafka'
 import { linesOf } from './shutdown'
-import { findPostgres } from './tools'
 import { createTopics } from './topics'
-import { say, sleep, until } from './wait'
+import { sleep, until } from './wait'
 
 const PARTITIONS = 4
 const tables = { 'buffer.js': 'order_records', 'own-offsets.js': 'order_log' }
@@ -23,12 +22,8 @@ const requests = dirname(require.resolve('kafkajs/src/protocol/requests'))
 for (const file of readdirSync(requests, { recursive: true, encoding: 'utf8' }))
   if (/(request|response)\.js$/.test(file)) require(join(requests, file))
 
-const hasPostgres = findPostgres() !== undefined
-if (!hasPostgres) say('skipped, because PostgreSQL is missing')
-
 export function testRecipe(recipe: Recipe, name: string, body: (bed: Testbed) => Promise<void>): void {
-  const testWithPostgres = hasPostgres ? test.concurrent : test.skip
-  testWithPostgres(`${recipe}: ${name}`, async () => {
+  test.concurrent(`${recipe}: ${name} (needs PostgreSQL)`, async () => {
     const bed = await startTestbed(recipe)
     await body(bed).finally(bed.close)
   })

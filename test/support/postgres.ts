@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import { run } from './cache'
 import { freePort } from './kafka/ports'
 import { root } from './root'
-import { findPostgres, librariesIn, unpackedPostgres } from './tools'
+import { isRoot } from './system'
+import { findingOf, librariesIn, unpackedPostgres } from './tools'
 import { Unrecoverable, until } from './wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from './watchdog'
 
+/** The server refuses to run as root, so root runs it as this user. */
 const NOBODY = 65534
-/** The server refuses to run as root. */
-const isRoot = process.getuid?.() === 0
 
 /** Returns the programs' folder and environment. For root, it copies them, as NOBODY may not get into `.cache/`. */
 async function provide(folder: string) {
-  const bin = findPostgres()!
+  const bin = findingOf('PostgreSQL').location!
   if (!bin.startsWith(unpackedPostgres)) return { bin, env: { LC_ALL: 'C' } }
   const programs = isRoot ? join(folder, 'programs') : unpackedPostgres
   if (isRoot) {

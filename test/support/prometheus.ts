@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from './kafka/ports'
 import { root } from './root'
-import { findPrometheus } from './tools'
+import { findingOf } from './tools'
 import { spawnWatched, temporaryDirectory } from './watchdog'
 
-export const prometheusBin = findPrometheus()
+export const prometheusBin = findingOf('Prometheus').location
 
 /** Starts Prometheus, which scrapes `ports` and evaluates the example's alert rules every second. */
 export async function spawnPrometheus(ports: number[]) {

@@ -5,7 +5,8 @@ export function runMain(main: (args: string[]) => Promise<number>): void {
   // The process is ended explicitly, because a kafkajs connection that has outlived its client polls for ever.
   const exit = (status: number) => process.stdout.write('', () => process.exit(status))
   main(process.argv.slice(2)).then(exit, error => {
-    console.error(error?.name === 'KafkaUnavailable' ? error.message : error)
+    const isForUser = error?.name === 'KafkaUnavailable' || String(error?.code).startsWith('ERR_PARSE_ARGS')
+    console.error(isForUser ? error.message : error)
     exit(1)
   })
 }

@@ -2,13 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { run } from './cache'
-import { javaMissing } from './java-member'
 import { type KafkaOptions, type RunningKafka, startKafka } from './kafka'
-import { opensslProblem } from './tools'
 import { temporaryDirectory } from './watchdog'
-
-/** Why this machine cannot run these brokers and a Java client, or undefined if it can. */
-export const securedMissing = javaMissing ?? opensslProblem()
 
 export const passwords = {
   admin: 'admin-pw',

@@ -4,8 +4,11 @@ import { adminOf } from './broker-view'
 import { GroupDriver, type GroupOptions } from './driver'
 import type { KafkaAddress } from './kafka'
 
-/** The broker that all test files share. A test that kills or configures brokers calls `startKafka` instead. */
-export const sharedKafka: KafkaAddress = JSON.parse(process.env.STICKY_TEST_SHARED_KAFKA!)
+/**
+ * The broker that all test files share. A test that kills or configures brokers calls `startKafka` instead. Without a
+ * broker, the test files are still loaded, so that their tests count as skipped.
+ */
+export const sharedKafka: KafkaAddress = JSON.parse(process.env.STICKY_TEST_SHARED_KAFKA ?? '{ "brokers": [] }')
 
 export const sharedAdmin = adminOf(sharedKafka)
 beforeAll(() => sharedAdmin.connect())

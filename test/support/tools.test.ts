@@ -1,17 +1,11 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, jest, test } from '@jest/globals'
-import { root } from './root'
+import { pathWith } from './machine'
 import { findChromium, javacProblem, javaProblem, mavenProblem } from './tools'
-import { removeOnExit } from './watchdog'
 
 /** Leaves only these shell scripts on PATH, and returns their folder. */
 function install(scripts: Record<string, string>): string {
-  mkdirSync(join(root, 'build'), { recursive: true })
-  const PATH = mkdtempSync(join(root, 'build/tools-'))
-  removeOnExit('directory', PATH)
-  for (const [name, script] of Object.entries(scripts))
-    writeFileSync(join(PATH, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+  const PATH = pathWith(scripts)
   jest.replaceProperty(process, 'env', { PATH })
   return PATH
 }

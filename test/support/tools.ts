@@ -1,12 +1,14 @@
 /**
  * Finds the programs that some tests need. A program counts as present only if it runs and is new enough, because
- * macOS and Ubuntu have stubs that only say how to install the real one. The tests of a missing program are skipped.
+ * macOS and Ubuntu have stubs that only say how to install the real one. skipping-environment.ts skips the tests of
+ * a missing tool.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
-import { delimiter, dirname, isAbsolute, join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { testEnvironment } from './environment.cjs'
 import { root } from './root'
+import { onPath, output } from './system'
 
 /** Says why `command` cannot be used, or returns undefined if it runs and prints a version of at least `oldest`. */
 export function problemWith(command: string, oldest: string, flag = '--version', env: NodeJS.ProcessEnv = {}) {
@@ -25,13 +27,11 @@ export const javacProblem = () => problemWith('javac', '17', '-version')
 /** The plugin that copies Kafka's jars needs Maven 3.6.3. */
 export const mavenProblem = () => problemWith('mvn', '3.6.3')
 /** OpenSSL and LibreSSL number their versions differently, so this looks for the flag that the tests need. */
-export function opensslProblem(): string | undefined {
-  const { output } = spawnSync('openssl', ['req', '-help'], { encoding: 'utf8' })
-  return String(output).includes('-addext') ? undefined : 'openssl is missing or too old'
+function opensslProblem(): string | undefined {
+  const help = spawnSync('openssl', ['req', '-help'], { encoding: 'utf8' }).output
+  return String(help).includes('-addext') ? undefined : 'openssl is missing or too old'
 }
 
-const onPath = (name: string) =>
-  (process.env.PATH ?? '').split(delimiter).flatMap(folder => (isAbsolute(folder) ? join(folder, name) : []))
 const entriesOf = (folder: string) => (existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [])
 
 /** The path of Chromium or Chrome: CHROMIUM if that is set. The lab's CSS needs `light-dark()` of version 123. */
@@ -43,7 +43,7 @@ export function findChromium(): string | undefined {
 }
 
 /** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else on PATH. */
-export const findPrometheus = () =>
+const findPrometheus = () =>
   [join(root, '.cache/prometheus/usr/bin/prometheus'), ...onPath('prometheus')]
     .map(dirname)
     .find(folder => ['prometheus', 'promtool'].every(name => !problemWith(join(folder, name), '2.31')))
@@ -57,7 +57,7 @@ export const librariesIn = (folder: string) => ({
 })
 
 /** The folder with `postgres` and `initdb`: in `.cache/` if `npm run verify` put them there, else the system's. */
-export const findPostgres = () =>
+const findPostgres = () =>
   [unpackedPostgres, '']
     .flatMap(prefix => entriesOf(`${prefix}/usr/lib/postgresql`).map(version => `${version}/bin`))
     .concat(onPath('postgres').map(dirname))
@@ -65,3 +65,51 @@ export const findPostgres = () =>
       const env = folder.startsWith(unpackedPostgres) ? librariesIn(unpackedPostgres) : {}
       return ['postgres', 'initdb'].every(name => !problemWith(join(folder, name), '12', '--version', env))
     })
+
+const findCompose = () => ['docker compose', 'docker-compose'].find(name => output('sh', ['-c', `${name} version`]))
+
+export interface Finding {
+  /** The tool's program, folder or command, if tests have to be told. */
+  location?: string
+  /** Why the tool cannot be used. Undefined if it can. */
+  problem?: string | undefined
+  /** How to get the tool, if an installation is not the whole answer. */
+  remedy?: string
+}
+
+const at = (location?: string): Finding => (location ? { location } : { problem: 'no usable version was found' })
+
+const finders = {
+  Java: (): Finding => ({ problem: javaProblem() ?? javacProblem() ?? mavenProblem() }),
+  OpenSSL: (): Finding => ({ problem: opensslProblem() }),
+  Chromium: () => at(findChromium()),
+  Prometheus: () => at(findPrometheus()),
+  PostgreSQL: () => at(findPostgres()),
+  Compose: () => at(findCompose()),
+}
+
+export type Program = keyof typeof finders
+/** What a test can need. Only the start of a broker shows whether there are Kafka and Docker, and it records both. */
+export type Tool = Program | 'Kafka' | 'Docker'
+
+// A look starts programs, so the findings are kept in a variable, from which child processes get them too.
+const findings = (): Partial<Record<Tool, Finding>> => JSON.parse(process.env.STICKY_TEST_TOOLS ?? '{}')
+
+export function record(tool: Tool, finding: Finding): Finding {
+  process.env.STICKY_TEST_TOOLS = JSON.stringify({ ...findings(), [tool]: finding })
+  return finding
+}
+
+/** Looks for a program even if there is an earlier finding, as after an installation. */
+export const lookFor = (program: Program) => record(program, finders[program]())
+
+/** What is known of a tool. A program is looked for at the first call. */
+export function findingOf(tool: Tool): Finding {
+  const known = findings()[tool]
+  if (known) return known
+  if (tool in finders) return lookFor(tool as Program)
+  throw new Error(`A test needs ${tool}, but neither tools.ts nor the global setup has looked for that.`)
+}
+
+export const isKnown = (tool: Tool) => tool in findings()
+export const isMissing = (tool: Tool) => findingOf(tool).problem !== undefined

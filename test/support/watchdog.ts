@@ -3,7 +3,7 @@
  * watchdog, knows how to remove the processes, directories and containers. It does so when its stdin closes, which the
  * operating system does whenever the test process ends.
  */
-import { type SpawnOptions, spawn } from 'node:child_process'
+import { type SpawnOptions, spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -28,14 +28,23 @@ function startWatchdog(): Socket {
   return (shell.stdin as Socket).on('error', () => {}).unref()
 }
 
+const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`
+const script = () => [...commands].reverse().join('\n')
+const update = () => (watchdog ??= startWatchdog()).write(`trap ${quote(script())} EXIT\n`)
+
 /** Has the watchdog remove the resource when this process exits, newest first. Returns a function to cancel that. */
 export function removeOnExit(kind: keyof typeof removers, name: string): () => void {
-  const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`
-  const update = () => (watchdog ??= startWatchdog()).write(`trap ${quote([...commands].reverse().join('\n'))} EXIT\n`)
   const command = `set -- ${quote(name)}; ${removers[kind]}`
   commands.add(command)
   update()
   return () => commands.delete(command) && update()
+}
+
+/** Removes at once all that the watchdog would remove after this process' exit. */
+export function removeNow(): void {
+  spawnSync('/bin/sh', ['-c', script()], { stdio: 'ignore', timeout: 60_000 })
+  commands.clear()
+  update()
 }
 
 export function temporaryDirectory(prefix: string): string {

@@ -4,10 +4,11 @@
  */
 import { ask, completeOwnership, stableMembers } from '../broker-view'
 import type { GroupDriver } from '../driver'
-import { javaMember, javaMissing } from '../java-member'
+import { javaMember } from '../java-member'
 import { recordKey } from '../ledger'
 import type { MemberConfig } from '../member/protocol'
 import { type BrokerProxy, routesOf, startProxies } from '../proxy'
+import { isMissing } from '../tools'
 import { now, sleep } from '../wait'
 
 export const sessionTimeout = 10_000
@@ -78,7 +79,7 @@ export class Service {
   }
 
   isJava(name: string): boolean {
-    return name === 'java' && !this.settings.withStock && !javaMissing
+    return name === 'java' && !this.settings.withStock && !isMissing('Java')
   }
 
   async restartDeadPods(): Promise<void> {

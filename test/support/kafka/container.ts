@@ -1,30 +1,34 @@
 import { randomBytes } from 'node:crypto'
 import { GenericContainer, Wait } from 'testcontainers'
+import { until } from '../wait'
 import { removeOnExit } from '../watchdog'
 import { docker } from './engine'
 import { brokerHeap, shortLivedJvm } from './java'
-import { freePort } from './ports'
+import { brokerAnswers, freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
-import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
+import { type KafkaNode, type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 
 const readyText = 'Kafka Server started'
 
-/** A broker that only this machine can reach. It has no password, and testcontainers publishes on every address. */
-class BrokerContainer extends GenericContainer {
-  constructor(image: string, port: number) {
+/** A container with settings of Docker's API that testcontainers has no method for. */
+export class Container extends GenericContainer {
+  constructor(image: string, hostConfig: GenericContainer['hostConfig']) {
     super(image)
-    this.createOpts.ExposedPorts = { '9092/tcp': {} }
-    this.hostConfig.PortBindings = { '9092/tcp': [{ HostIp: '127.0.0.1', HostPort: String(port) }] }
+    Object.assign(this.hostConfig, hostConfig)
+    this.createOpts.ExposedPorts = Object.fromEntries(
+      Object.keys(hostConfig.PortBindings ?? {}).map(port => [port, {}]),
+    )
   }
 }
 
+/** @throws KafkaUnavailable if the engine refuses to run a container, or if this process cannot reach the brokers. */
 export async function startContainerKafka(image: string, options: KafkaOptions): Promise<RunningKafka> {
   const engine = await docker()
   const name = `kafka-${process.pid}-${randomBytes(3).toString('hex')}`
   const labels = { 'kafkajs-sticky-assignor.owner': String(process.pid), 'kafkajs-sticky-assignor.run': name }
   const label = `kafkajs-sticky-assignor.run=${name}`
   removeOnExit('label', label)
-  const network = await engine.createNetwork({ Name: name, Labels: labels })
+  const network = await engine.createNetwork({ Name: name, Labels: labels }).catch(explainRefusal)
   const hosts = Array.from({ length: options.nodes ?? 1 }, (_, i) => `kafka${i + 1}`)
   const controllers = hosts.map(host => `${host}:9093`)
 
@@ -39,7 +43,9 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
       'inter.broker.listener.name': 'NETWORK',
     })
     const jvm = { KAFKA_HEAP_OPTS: brokerHeap.join(' '), KAFKA_JVM_PERFORMANCE_OPTS: shortLivedJvm.join(' ') }
-    const container = await new BrokerContainer(image, port)
+    // The broker has no password, and testcontainers would publish its port on every address.
+    const PortBindings = { '9092/tcp': [{ HostIp: '127.0.0.1', HostPort: String(port) }] }
+    const container = await new Container(image, { PortBindings })
       .withEnvironment({ ...environment, ...jvm })
       .withNetworkAliases(host)
       .withWaitStrategy(Wait.forLogMessage(readyText))
@@ -47,20 +53,43 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
       .withLabels(labels)
       .withNetworkMode(name)
       .start()
+      .catch(explainRefusal)
+    await checkReach(port)
     return { id, address: `127.0.0.1:${port}`, ...(await controlsOf(container.getId())) }
   }
 
-  const nodes = await Promise.all(hosts.map((host, i) => startNode(host, i + 1)))
+  async function remove(): Promise<void> {
+    const containers = await engine.listContainers({ all: true, filters: JSON.stringify({ label: [label] }) })
+    await Promise.all(containers.map(({ Id }) => engine.getContainer(Id).remove({ force: true, v: true })))
+    await network.remove()
+  }
+
+  const nodes = await Promise.all(hosts.map((host, i) => startNode(host, i + 1))).catch(async error => {
+    // The caller may go on with another kind of broker, on the same port. If this fails, the watchdog tries again.
+    await remove().catch(() => {})
+    throw error
+  })
   return {
     nodes,
     brokers: nodes.map(node => node.address),
     network: { name, brokers: hosts.map(host => `${host}:19092`), labels, image },
-    async remove() {
-      const containers = await engine.listContainers({ all: true, filters: JSON.stringify({ label: [label] }) })
-      await Promise.all(containers.map(({ Id }) => engine.getContainer(Id).remove({ force: true, v: true })))
-      await network.remove()
-    },
+    remove,
   }
+}
+
+/** An error with an HTTP status is the engine's answer. Any other error means that the broker itself has failed. */
+function explainRefusal(error: Error & { statusCode?: number }): never {
+  throw error.statusCode ? new KafkaUnavailable(`the engine cannot run a container: ${error.message.trim()}`) : error
+}
+
+/**
+ * In a dev container with the host's Docker socket, the broker's port is on the host's loopback, not on ours. A refused
+ * connection is tried again for a few seconds, because an engine in a virtual machine forwards ports with a delay.
+ */
+async function checkReach(port: number): Promise<void> {
+  await until('that the broker answers', () => brokerAnswers(port), { timeoutMs: 5000 }).catch(() => {
+    throw new KafkaUnavailable(`this process cannot reach the broker's container at 127.0.0.1:${port}`)
+  })
 }
 
 /** Turns broker properties into the Kafka image's environment variables: `node.id` becomes `KAFKA_NODE_ID`. */

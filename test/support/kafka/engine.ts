@@ -5,6 +5,7 @@ import { run } from '../cache'
 import { downloadEnvironment } from '../environment.cjs'
 import { root } from '../root'
 import { say, withProgress } from '../wait'
+import { type BuildStandIn, type Image, KafkaUnavailable } from './types'
 
 // testcontainers normally starts a container named Ryuk that removes leftover containers. Ryuk's image cannot be pulled
 // on every machine, so Ryuk is disabled, and ../watchdog.ts removes the containers instead.
@@ -12,23 +13,33 @@ process.env.TESTCONTAINERS_RYUK_DISABLED ??= 'true'
 
 let client: ReturnType<typeof connect> | undefined
 
-/** Returns a client of the container engine. Rejects, with a message for the user, if no engine can be used. */
+/** Returns a client of the container engine. Rejects with KafkaUnavailable if no engine can be used. */
 export const docker = () => (client ??= connect())
+
+/** Lets `docker()` try again, after an engine has been started. */
+export function forgetFailure(): void {
+  client = undefined
+}
 
 async function connect() {
   // testcontainers does not read `docker context`, with which Colima and others announce their socket.
   const address = process.env.DOCKER_HOST || addressOfContext()
   // The command is asked first, because ../watchdog.ts needs it to remove the containers. testcontainers would also wait
   // for ever for an engine that hangs, and would silently take the default socket in place of one that refuses.
-  await withProgress('asking Docker', run('docker', ['version'], { timeout: 60_000 })).catch(({ code, stderr }) => {
-    if (code === 'ENOENT') throw new Error('docker is missing')
+  await withProgress('asking Docker', run('docker', ['version'], { timeout: 20_000 })).catch(({ code, stderr }) => {
+    if (code === 'ENOENT') throw new KafkaUnavailable('docker is missing')
     const reason = /permission denied/i.test(stderr) ? ' (permission denied)' : ''
-    throw new Error(`no container engine responds${address ? ` at ${address}` : ''}${reason}`)
+    throw new KafkaUnavailable(`no container engine responds${address ? ` at ${address}` : ''}${reason}`)
   })
   if (address && !/^(unix:|tcp:\/\/(localhost|127\.0\.0\.1):)/.test(address))
-    throw new Error(`the container engine at ${address} is on another host, but the broker has to be at 127.0.0.1`)
+    throw new KafkaUnavailable(
+      `the container engine at ${address} is on another host, but the broker has to be at 127.0.0.1`,
+    )
   if (address) process.env.DOCKER_HOST = address
-  return (await getContainerRuntimeClient()).container.dockerode
+  const { container } = await getContainerRuntimeClient().catch(({ message }) => {
+    throw new KafkaUnavailable(`testcontainers cannot use the engine of the docker command: ${message}`)
+  })
+  return container.dockerode
 }
 
 /** The address of the engine that the `docker` command uses, if the command tells it. */
@@ -38,25 +49,34 @@ export function addressOfContext(): string | undefined {
   return status === 0 && stdout.includes('://') ? stdout.trim() : undefined
 }
 
-/** Returns the first of the images that the engine has or can pull. Says what it pulls, and why a pull has failed. */
-export async function findImage(images: string[]): Promise<string | undefined> {
-  const engine = await docker()
+/**
+ * Returns the name of the image to use: the one that the user has named, else the official one, else the stand-in.
+ * @throws KafkaUnavailable if there is no engine, or if the engine neither has nor can pull such an image.
+ */
+export async function findImage(image: Image, buildStandIn?: BuildStandIn): Promise<string> {
+  const named = process.env[image.variable]
   // The name gets the prefix of the user's mirror, if TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX has one.
-  for (const name of images.map(image => ImageName.fromString(image).string)) {
-    const isPresent = () =>
-      engine
-        .getImage(name)
-        .inspect()
-        .then(Boolean, () => false)
-    if (await isPresent()) return name
-    // .ci/images/build.sh gives its stand-ins such names, and no registry has them.
-    if (name.startsWith('localhost/')) continue
-    say(`pulling ${name}`)
-    const error = await withProgress(`pulling ${name}`, pull(name))
-    if (await isPresent()) return name
-    say(`cannot pull ${name}: ${error}`)
+  const name = ImageName.fromString(named || image.official).string
+  if ((await isPresent(name)) || (await pulls(name))) return name
+  if (!named) {
+    await buildStandIn?.(image)
+    if (await isPresent(image.standIn)) return image.standIn
   }
-  return undefined
+  throw new KafkaUnavailable(`the container engine cannot pull ${name}`)
+}
+
+async function isPresent(name: string): Promise<boolean> {
+  const image = (await docker()).getImage(name)
+  return image.inspect().then(Boolean, () => false)
+}
+
+/** Pulls an image, and says why if that fails. Returns whether the engine has the image now. */
+async function pulls(name: string): Promise<boolean> {
+  say(`pulling ${name}`)
+  const error = await withProgress(`pulling ${name}`, pull(name))
+  if (await isPresent(name)) return true
+  say(`cannot pull ${name}: ${error}`)
+  return false
 }
 
 const pullProgram = `const { getContainerRuntimeClient, ImageName } = require('testcontainers')

@@ -1,7 +1,9 @@
 import { askUntil } from '../broker-view'
-import { withProgress } from '../wait'
+import { hasPackageManager, howToGet } from '../packages'
+import { say, withProgress } from '../wait'
+import { DownloadFailed } from './java'
 import { startProcessKafka } from './process'
-import { type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
+import { type Image, type KafkaOptions, KafkaUnavailable, NoBroker, type RunningKafka } from './types'
 
 export type { KafkaAddress, KafkaNode, KafkaOptions, RunningKafka } from './types'
 
@@ -9,28 +11,26 @@ export type { KafkaAddress, KafkaNode, KafkaOptions, RunningKafka } from './type
 export const engine = () => require('./engine') as typeof import('./engine')
 const containers = () => require('./container') as typeof import('./container')
 
-/** The broker's image, and the stand-in that .ci/images/build.sh builds where no registry can be reached. */
-export const kafkaImage = { official: 'apache/kafka:4.3.1', standIn: 'localhost/kafka:4.3.1' }
+const kafkaImage: Image = {
+  kind: 'kafka',
+  variable: 'KAFKA_IMAGE',
+  official: 'apache/kafka:4.3.1',
+  standIn: 'localhost/kafka:4.3.1',
+}
 
 /**
- * Starts a Kafka cluster: in containers if a container engine has a Kafka image, else as processes. STICKY_TEST_BROKER
+ * Starts a Kafka cluster: in containers if this process can reach those, else as processes. STICKY_TEST_BROKER
  * overrides that choice, and KAFKA_IMAGE the image.
  *
- * @throws KafkaUnavailable if there is neither a container engine with an image, nor Java and Maven.
+ * @throws NoBroker if neither kind can run, and KafkaUnavailable if the kind that was asked for cannot.
  */
 export async function startKafka(options: KafkaOptions = {}): Promise<RunningKafka> {
-  const wanted = options.asProcesses ? 'process' : process.env.STICKY_TEST_BROKER
-  if (wanted && wanted !== 'container' && wanted !== 'process')
-    throw new KafkaUnavailable(`STICKY_TEST_BROKER must be container or process, not ${wanted}`)
-  const { image, why } = wanted === 'process' ? { why: 'STICKY_TEST_BROKER says so' } : await chooseImage()
-  if (wanted === 'container' && !image) throw new KafkaUnavailable(`STICKY_TEST_BROKER=container, but ${why}`)
+  const kafka = await startFirstThatWorks(options)
+  const { network, whyNoContainer } = kafka
   if (options.announce)
-    console.log(`Kafka in ${image ? `containers of ${image}` : 'processes of this machine'}: ${why}`)
-  const starting = image ? containers().startContainerKafka(image, options) : startProcessKafka(options)
-  const kafka = await withProgress('starting Kafka', starting).catch(error => {
-    if (!(error instanceof KafkaUnavailable) || options.asProcesses) throw error
-    throw new KafkaUnavailable(`No Kafka can run here. Not in a container: ${why}. Not as a process: ${error.message}.`)
-  })
+    console.log(
+      `Kafka in ${network ? `containers of ${network.image}` : `processes of this machine: ${whyNoContainer}`}`,
+    )
   // The first request makes a new cluster create __consumer_offsets. If a consumer sent it, that would take so long on
   // a busy machine that stock kafkajs runs out of retries. With TLS or SASL, this function lacks the credentials.
   if (!options.properties?.['listener.security.protocol.map'])
@@ -38,17 +38,35 @@ export async function startKafka(options: KafkaOptions = {}): Promise<RunningKaf
   return kafka
 }
 
-async function chooseImage(): Promise<{ image?: string | undefined; why: string }> {
-  const { docker, findImage } = engine()
-  const failure = await docker().then(
-    () => undefined,
-    (error: Error) => error,
-  )
-  if (failure) return { why: failure.message }
-  const { KAFKA_IMAGE } = process.env
-  const images = KAFKA_IMAGE ? [KAFKA_IMAGE] : [kafkaImage.official, kafkaImage.standIn]
-  const image = await findImage(images)
-  const isFirstChoice = image && (KAFKA_IMAGE || image !== kafkaImage.standIn)
-  const why = isFirstChoice ? 'a container engine has that image' : `the container engine cannot pull ${images[0]}`
-  return { image, why }
+async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka> {
+  const wanted = options.asProcesses ? 'process' : process.env.STICKY_TEST_BROKER
+  if (wanted && wanted !== 'container' && wanted !== 'process')
+    throw new KafkaUnavailable(`STICKY_TEST_BROKER must be container or process, not ${wanted}`)
+  const demand = options.asProcesses ? 'This broker has to run on Java' : `STICKY_TEST_BROKER=${wanted}`
+
+  let whyNoContainer = demand
+  try {
+    if (wanted !== 'process') return await inContainers(options)
+  } catch (error) {
+    if (!(error instanceof KafkaUnavailable)) throw error
+    if (wanted) throw new KafkaUnavailable(`${demand}, but ${error.message}`)
+    whyNoContainer = error.message
+  }
+
+  try {
+    await options.installJava?.()
+    return { ...(await withProgress('starting Kafka', startProcessKafka(options))), whyNoContainer }
+  } catch (error) {
+    if (!(error instanceof KafkaUnavailable)) throw error
+    const remedy = error instanceof DownloadFailed ? error.remedy : howToGet('Java')
+    if (wanted) throw new KafkaUnavailable(`${demand}, but ${error.message}\n  To get a broker, ${remedy}`)
+    const isEnough = hasPackageManager() && !(error instanceof DownloadFailed)
+    throw new NoBroker(whyNoContainer, error.message, isEnough ? remedy : `${remedy}, or ${howToGet('Docker')}`)
+  }
+}
+
+async function inContainers(options: KafkaOptions): Promise<RunningKafka> {
+  const image = await engine().findImage(kafkaImage, options.buildStandIn)
+  if (options.announce) say(`starting a container of ${image}`)
+  return withProgress('starting Kafka', containers().startContainerKafka(image, options))
 }

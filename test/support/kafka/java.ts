@@ -25,21 +25,27 @@ export const brokerHeap = ['-Xms128m', '-Xmx256m']
 /** @throws KafkaUnavailable if this machine's Java cannot run a broker. */
 export function checkJava(): void {
   const problem = javaProblem()
-  if (problem) throw new KafkaUnavailable(`${problem} (Debian: apt-get install openjdk-17-jre-headless)`)
+  if (problem) throw new KafkaUnavailable(problem)
+}
+
+export class DownloadFailed extends KafkaUnavailable {
+  readonly remedy = 'give Maven a working mirror or proxy in ~/.m2/settings.xml'
 }
 
 /** Returns a directory with the jars of Kafka's broker and client. The default version is that of pom.xml. */
 export function fetchJars(version?: string): Promise<string> {
   return cached(`kafka/jars-${contentHash([pom])}${version ? `-${version}` : ''}`, async staging => {
     const problem = mavenProblem()
-    if (problem) throw new KafkaUnavailable(`${problem} (Debian: apt-get install maven)`)
+    if (problem) throw new KafkaUnavailable(problem)
     const args = ['-B', '-q', '-f', pom, copyDependencies, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`]
     // Exclude the SLF4J bindings that Kafka before 4.0 depends on. They could override the binding in pom.xml and leave
     // the broker's log empty, and tests read that log to see when the broker has started.
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
     const env = { MAVEN_OPTS: shortLivedJvm.join(' '), ...downloadEnvironment() }
     await run('mvn', args, { env }).catch(error => {
-      throw new KafkaUnavailable(`mvn could not fetch the jars: ${error.stdout || error.message}`)
+      // Maven's first error has the cause, and the others are general advice.
+      const cause = /ERROR\S* (.+?)( -> .*)?$/m.exec(error.stdout)?.[1] ?? error.message
+      throw new DownloadFailed(`mvn could not fetch Kafka's jars: ${cause}`)
     })
   })
 }

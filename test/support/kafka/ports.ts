@@ -32,3 +32,16 @@ async function accepts(host: string, port: number): Promise<boolean> {
   const connected = once(socket, 'connect', { signal: AbortSignal.timeout(1000) })
   return connected.then(Boolean, () => false).finally(() => socket.destroy())
 }
+
+/** ApiVersions v0: the size, API key 18, version 0, correlation id 1, and no client id. */
+const apiVersionsRequest = Buffer.from('0000000a 0012 0000 00000001 ffff'.replaceAll(' ', ''), 'hex')
+
+/** Whether a broker answers on this port of 127.0.0.1. A connection is no proof, because Docker's proxy accepts any. */
+export function brokerAnswers(port: number): Promise<boolean> {
+  const socket = connect(port, '127.0.0.1')
+  socket.write(apiVersionsRequest)
+  return new Promise<boolean>(resolve => {
+    socket.setTimeout(15_000).once('data', () => resolve(true))
+    for (const event of ['error', 'close', 'timeout']) socket.on(event, () => resolve(false))
+  }).finally(() => socket.destroy())
+}

@@ -1,6 +1,19 @@
 /** The types of a Kafka cluster for tests and demos, whether its brokers are processes or containers. */
 import type { KafkaConfig } from 'kafkajs'
 
+/** A container image that the tests need. */
+export interface Image {
+  /** The first argument of .ci/images/build.sh. */
+  kind: 'kafka' | 'node'
+  /** The environment variable with which the user can name another image. */
+  variable: string
+  official: string
+  /** The image that .ci/images/build.sh builds where no registry can be reached. */
+  standIn: string
+}
+
+export type BuildStandIn = (image: Image) => Promise<void>
+
 export interface KafkaOptions {
   /** The number of nodes, by default 1. Each is both broker and controller, and has a replica of every partition. */
   nodes?: 1 | 3
@@ -8,6 +21,10 @@ export interface KafkaOptions {
   asProcesses?: boolean
   /** Prints whether Kafka runs in containers or as processes, and why. */
   announce?: boolean
+  /** Is called if Kafka's image cannot be pulled, before its stand-in is looked for. */
+  buildStandIn?: BuildStandIn | undefined
+  /** Is called if no container works, before Java and Maven are looked for. */
+  installJava?: () => Promise<void>
   /** The Kafka release to run instead of the default 4.3.1. It needs `asProcesses`. */
   version?: string
   /** The port of each node on 127.0.0.1, in the order of the node ids. By default, free ports are chosen. */
@@ -60,11 +77,25 @@ export interface KafkaAddress {
 
 export interface RunningKafka extends KafkaAddress {
   readonly nodes: readonly KafkaNode[]
+  /** Set if the nodes are processes. */
+  readonly whyNoContainer?: string
   /** Ends every node and removes its data. */
   remove(): Promise<void>
 }
 
-/** Thrown if Kafka cannot run on this machine. The message says what is missing, and how to install it. */
+/** Thrown if this machine lacks what a broker needs, but not if a broker fails. The message is meant for the user. */
 export class KafkaUnavailable extends Error {
   override readonly name = 'KafkaUnavailable'
+}
+
+/** Thrown if any kind of broker would do, and none can run. Only after this error may a command go on without one. */
+export class NoBroker extends KafkaUnavailable {
+  constructor(
+    readonly whyNoContainer: string,
+    readonly whyNoProcess: string,
+    readonly remedy: string,
+  ) {
+    const reasons = `  Not in a container: ${whyNoContainer}\n  Not as a process: ${whyNoProcess}`
+    super(`No Kafka can run here.\n${reasons}\n  To get a real broker, ${remedy}`)
+  }
 }

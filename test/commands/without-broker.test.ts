@@ -1,0 +1,65 @@
+/** `npm run demo` and `npm run kafka` on machines that cannot run a broker. */
+import { expect, test } from '@jest/globals'
+import { expectReadmeExcerpt } from '../support/demo-output'
+import { asUser, pathWith, runScript } from '../support/machine'
+import { smallClone } from './small-clone'
+
+const [demo, kafka] = ['scripts/demo/main.ts', 'scripts/kafka.ts']
+const java = `[ "$1" = -version ] && echo 'openjdk version "21.0.1"' && exit; echo The broker is broken. >&2; exit 1`
+const mavenThat = (fetches: string) => `[ "$1" = --version ] && echo Apache Maven 3.9.9 && exit; ${fetches}`
+
+test('with neither Docker nor Java, the demo plays on the simulated broker, and says so first and last', async () => {
+  const result = await runScript([demo], { PATH: pathWith() })
+  expect(result).toMatchObject({ status: 0, stdout: expect.stringMatching(/docker is missing.*java is missing/s) })
+  const { lines, stdout } = result
+  for (const line of [lines[0], lines.at(-1)]) expect(line).toContain('simulated')
+  expectReadmeExcerpt(lines)
+  expect(stdout).toContain('D joined: moved 3 of 12 partitions')
+  expect(stdout.match(/all [1-9]\d+ records handled/g)).toHaveLength(2)
+})
+
+test.each(['container', 'process', 'typo'])('STICKY_TEST_BROKER=%s never gets a simulated broker', async kind => {
+  const result = await runScript([demo], { PATH: pathWith(), STICKY_TEST_BROKER: kind })
+  expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringMatching(/^STICKY_TEST_BROKER/) })
+})
+
+test('a real broker that fails is an error of the demo', async () => {
+  const result = await runScript([demo], { PATH: pathWith({ java, mvn: mavenThat('true') }) }, smallClone())
+  expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('The broker is broken.') })
+})
+
+test("a failed download of the jars counts as no broker, with Maven's reason", async () => {
+  const mvn = mavenThat("echo '[ERROR] Unknown host -> [Help 1]'; echo '[ERROR] Try -X'; exit 1")
+  const { stderr } = await runScript([kafka], { PATH: pathWith({ java, mvn }) }, smallClone())
+  expect(stderr).toMatch(/No Kafka can run here.*jars: Unknown host\n +To get a real broker, .*docker/is)
+})
+
+test.each([
+  ['apt-get', /run: sudo apt-get update && sudo apt-get install default-jdk-headless maven\n$/],
+  ['brew', /run: brew install \w+ maven\n$/],
+  ['pacman', /To get a real broker, .*docker/i],
+])('with %s, `npm run kafka` tells a user how to get a broker, and installs nothing', async (manager, advice) => {
+  const result = await runScript([asUser(1000), kafka], { PATH: pathWith({ [manager]: 'exit 1' }) })
+  expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringMatching(advice) })
+})
+
+/** An apt that has the JDK, but not Maven. */
+const aptGet = `echo Reading package lists
+  case "$*" in
+    *maven*) echo E: Unable to locate package maven >&2; exit 100 ;;
+    *default-jdk-headless*) echo Unpacking; /bin/mv "$PATH/packaged-java" "$PATH/java" ;;
+  esac`
+const debian = () => ({ PATH: pathWith({ 'apt-get': aptGet, 'packaged-java': java }) })
+
+test('root is told first, gets the packages that can be had, and sees only the output of a failure', async () => {
+  const { lines, stdout, stderr } = await runScript([asUser(0), kafka], debian(), smallClone())
+  expect(lines[0]).toMatch(/^As root, this run will install Java and Maven.*--no-system-setup/)
+  expect(stdout).toMatch(/Cannot install maven: .*Unable to locate package maven/s)
+  expect(stdout + stderr).not.toContain('Unpacking')
+  expect(stderr).toContain('Not as a process: mvn is missing')
+})
+
+test('with --no-system-setup, root installs nothing', async () => {
+  const result = await runScript([asUser(0), kafka, '--no-system-setup'], debian())
+  expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('java is missing') })
+})
