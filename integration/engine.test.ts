@@ -6,7 +6,7 @@ import { run } from '../test/support/cache'
 import { compile } from '../test/support/compile'
 import { addressOfContext, docker } from '../test/support/kafka/engine'
 import { sharedKafka } from '../test/support/shared-kafka'
-import { childEnv, temporaryDirectory } from '../test/support/watchdog'
+import { childEnv, removeOnExit, temporaryDirectory } from '../test/support/watchdog'
 
 const { network } = sharedKafka
 /** Podman's `docker` command has no contexts. */
@@ -41,6 +41,17 @@ describe('the container engine (needs Docker)', () => {
     expect(await failedDemo({ KAFKA_IMAGE: network!.image, NODE_OPTIONS })).toMatch(
       /^STICKY_TEST_BROKER=container, but this process cannot reach the broker's container at \S+\n$/m,
     )
+  })
+
+  test('does not count as missing if its broker starts and then exits', async () => {
+    const KAFKA_IMAGE = `localhost/kafka:exits-${process.pid}`
+    removeOnExit('image', KAFKA_IMAGE)
+    const broker = `net.createServer(() => { throw new Error('Out of memory') })
+      .listen(9092, () => console.log('Kafka Server started'))`
+    const settings = { Image: process.env.NODE_IMAGE, Cmd: ['node', '-e', broker] }
+    const container = await (await docker()).createContainer(settings)
+    await run('docker', ['commit', container.id, KAFKA_IMAGE]).finally(() => container.remove({ v: true }))
+    expect(await failedDemo({ KAFKA_IMAGE })).toMatch(/The broker has exited.*Out of memory/s)
   })
 
   withContexts('is the one of `docker context`', async () => {

@@ -52,6 +52,7 @@ export class Summary {
     const tools = new Set(skips.flatMap(({ missing }) => missing))
     for (const tool of tools) console.log(`skipped  ${this.describeMissing(tool)}`)
     for (const { name, missing } of skips) if (missing.length === 0) console.log(`skipped  ${name}`)
+    if (skips.some(({ missing }) => missing.length > 1)) console.log('A test that lacks two tools counts for both.')
     if (tools.has('Kafka')) console.log('No test has used a real broker.')
     for (const text of failures) console.log(`FAILED   ${text}`)
     if (noSkips && skips.length > 0) console.log(`FAILED   ${tests(skips.length)} skipped, which --no-skips forbids`)
@@ -60,7 +61,6 @@ export class Summary {
     return failed > 0 ? 1 : 0
   }
 
-  /** A test that lacks two tools counts for both. */
   private describeMissing(tool: Tool): string {
     const cost = this.skips.filter(({ missing }) => missing.includes(tool)).length
     const { problem, remedy = howToGet(tool === 'Kafka' ? 'Java' : tool) } = findingOf(tool)

@@ -9,7 +9,7 @@ import { KafkaUnavailable } from '../test/support/kafka/types'
 import { newestNodeAndNpm } from '../test/support/node-releases'
 import { root } from '../test/support/root'
 import { runMain } from '../test/support/run-main'
-import { isMissing } from '../test/support/tools'
+import { isKnown, isMissing } from '../test/support/tools'
 import { now, seconds, withProgress } from '../test/support/wait'
 import { counting, coverageFolder, jestCoverage, reportCoverage } from './coverage'
 import { type RunOptions, run, tsc, useColour } from './run'
@@ -26,8 +26,7 @@ async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTest
   console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
   if (isFull) process.env.FULL = '1'
   // The set-up is not awaited yet, so that the steps that need no tool can run during its downloads.
-  const ready = hasTests ? setUpTests({ isFull }) : undefined
-  ready?.catch(error => console.log(`The set-up has failed: ${error.message}`))
+  const ready = hasTests ? setUpTests({ isFull }).catch(fail) : undefined
   rmSync(coverageFolder, { recursive: true, force: true })
   mkdirSync(results, { recursive: true })
   if ((await step('build', [tsx, 'scripts/build.ts', '--force', ...(hasSuite ? ['--maps'] : [])])) !== 0) return
@@ -45,8 +44,10 @@ async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTest
     await jest(['commands'], ['--maxWorkers=2'])
     // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
     const without = isFull ? [] : ['--testPathIgnorePatterns', '/integration/long/', '/lab/presets.test']
+    // Nothing is known of Kafka if its set-up has failed, which has already failed the run.
+    const projects = isKnown('Kafka') ? ['integration', 'browser'] : ['browser']
     // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
-    await jest(['integration', 'browser'], ['--maxWorkers=4', ...without])
+    await jest(projects, ['--maxWorkers=4', ...without])
     await (await ready)?.remove()
   }
   if (isFull) await tryNightlyCommands()
@@ -85,7 +86,7 @@ async function tryNightlyCommands() {
     '--count=3',
     '--tests=^random differential tests, seed 1$',
   ])
-  if (isMissing('Kafka')) summary.addSkip('chaos', ['Kafka'])
+  if (isKnown('Kafka') && isMissing('Kafka')) summary.addSkip('chaos', ['Kafka'])
   else await step('chaos', ['--import=tsx', 'integration/chaos.ts', '--minutes=0.1', '--seed=1'])
 }
 
@@ -120,13 +121,17 @@ async function jest(projects: string[], flags: string[], { env = {}, suffix = ''
   else summary.addFailure(`${project}: jest wrote no report, exit status ${status}`)
 }
 
+function fail(error: Error): undefined {
+  const text = error instanceof KafkaUnavailable ? error.message : String(error.stack)
+  console.log(`FAILED   ${text}`)
+  summary.addFailure(text)
+}
+
 // Exiting, unlike dying of the signal, stops the container engine that the set-up may have started.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 cleanEnvironment()
 runMain(async args => {
   const { full, suite, 'no-skips': noSkips } = parseArgs({ args, options }).values
-  await verify({ isFull: full, hasTests: full || !suite, hasSuite: full || suite }).catch(error =>
-    summary.addFailure(error instanceof KafkaUnavailable ? error.message : error.stack),
-  )
+  await verify({ isFull: full, hasTests: full || !suite, hasSuite: full || suite }).catch(fail)
   return summary.print({ noSkips })
 })

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds a substitute for an image that the tests and docker-compose.yml need, for a Debian machine that cannot reach a
+# Builds a stand-in for an image that the tests and docker-compose.yml need, for a Debian machine that cannot reach a
 # container registry. It is made of the machine's own programs, and is rebuilt only if its inputs have changed.
 #
 #   build.sh kafka IMAGE   for apache/kafka: a broker that KAFKA_* variables configure
@@ -10,7 +10,7 @@ kind=$1 image=$2
 label=kafkajs-sticky-assignor.content
 key=$({ cat .ci/images/* test/support/kafka/pom.xml package-lock.json; node --version; } | sha256sum | cut -c1-16)
 root=$(mktemp -d)
-container=substitute-$$
+container=stand-in-$$
 trap 'rm -rf "$root"; docker rm -f "$container" >/dev/null 2>&1' EXIT
 
 # add SOURCE [PATH]: has the image contain a file or folder of this machine, by default at the same path.
@@ -62,7 +62,12 @@ build_kafka() {
     KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093 \
     KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER KAFKA_LISTENERS=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093 \
     KAFKA_JVM_PERFORMANCE_OPTS=-XX:TieredStopAtLevel=1 /opt/kafka/run
-  grep -q 'Kafka Server started' <(timeout 600 docker logs -f "$container") || { docker logs "$container" >&2; exit 1; }
+  grep -q 'Kafka Server started' <(timeout 600 docker logs -f "$container") || {
+    # An image whose broker does not start must not be found later.
+    docker logs "$container" >&2
+    docker rmi -f "$image"
+    exit 1
+  }
   docker stop -t 120 "$container"
   docker commit -c "LABEL $label=$key" -c 'CMD ["/opt/kafka/run"]' "$container" "$image"
 }

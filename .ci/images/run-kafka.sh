@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The command of the substitute Kafka image. As in the official one, KAFKA_* variables become broker properties, and the
+# The command of the stand-in Kafka image. As in the official one, KAFKA_* variables become broker properties, and the
 # first start formats the storage.
 set -euo pipefail
 export CLUSTER_ID=5L6g3nShT-eMCtK--X86sw

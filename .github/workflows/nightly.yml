@@ -73,7 +73,9 @@ jobs:
             bash -c 'cd && tar -x && cd project && npm run demo && npm run verify; exit' | tee output.log
       - name: root gets a real broker, and lacks only Docker
         if: matrix.user == 'root'
-        run: test -z "$(grep -E '^(skipped |The broker was simulated)' output.log | grep -v 'for lack of Docker')"
+        run: |
+          test "$(grep -c '^Kafka in processes' output.log)" = 2
+          test -z "$(grep '^skipped ' output.log | grep -v 'for lack of Docker')"
       - name: a user is told that there is no real broker
         if: matrix.user == 'node'
         run: grep '^The broker was simulated' output.log && grep '^No test has used a real broker' output.log

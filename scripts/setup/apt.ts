@@ -6,7 +6,10 @@ import { runQuietly } from '../run'
 /** The flag, for `parseArgs`, of every command that can change the system. */
 export const setupOptions = { 'no-system-setup': { type: 'boolean' } } as const
 
-export const mayChangeSystem = isRoot && hasCommand('apt-get') && !process.argv.includes('--no-system-setup')
+// Without `--` before the flag, npm takes the flag for one of its own, and passes it on as a variable.
+const isTurnedOff = process.argv.includes('--no-system-setup') || 'npm_config_system_setup' in process.env
+
+export const mayChangeSystem = isRoot && hasCommand('apt-get') && !isTurnedOff
 
 /** Says what is about to change outside the clone. */
 export function announce(change: string): void {
@@ -27,7 +30,8 @@ export async function install(packages: string[]): Promise<void> {
   if (packages.length === 0) return
   console.log(`apt-get install ${packages.join(' ')}`)
   try {
-    await aptGet('install', '-y', '--no-install-recommends', '--no-remove', ...packages)
+    // A new machine often installs its updates at this time, and holds dpkg's lock for that.
+    await aptGet('install', '-y', '-o', 'DPkg::Lock::Timeout=60', '--no-install-recommends', '--no-remove', ...packages)
   } catch (error) {
     // apt installs none of the packages if it cannot have one of them.
     if (packages.length > 1) for (const name of packages) await install([name])

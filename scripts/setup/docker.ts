@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { delimiter, dirname } from 'node:path'
 import { engine } from '../../test/support/kafka'
-import type { Image } from '../../test/support/kafka/types'
+import { type Image, KafkaUnavailable } from '../../test/support/kafka/types'
 import { installNodeRelease, nodeImage } from '../../test/support/node-releases'
 import { output } from '../../test/support/system'
 import { say } from '../../test/support/wait'
@@ -22,9 +22,11 @@ export async function startEngine(): Promise<void> {
     const said = await runQuietly('starting Docker', ['bash', '.ci/engine/start.sh'])
     // The script starts nothing if an engine responds by now, as when only the `docker` command was missing.
     if (said.includes('started')) stopAtExit(readFileSync('/var/run/docker.pid', 'utf8').trim())
-    engine().forgetFailure()
+    engine().afterEngineStart()
   } catch (error) {
     console.log(`Docker cannot start: ${(error as Error).message}`)
+    const remedy = 'run the command where Docker can start, such as outside a container'
+    engine().afterEngineStart(new KafkaUnavailable('Docker cannot start', remedy))
   }
 }
 

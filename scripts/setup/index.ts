@@ -5,7 +5,7 @@ import { type KafkaOptions, type RunningKafka, startKafka } from '../../test/sup
 import { NoBroker } from '../../test/support/kafka/types'
 import { aptPackages, type Installable, knownToApt } from '../../test/support/packages'
 import { hasCommand } from '../../test/support/system'
-import { isMissing, javaProblem, lookFor, mavenProblem, type Program, record } from '../../test/support/tools'
+import { isMissing, javaProblem, lookFor, mavenProblem, type Program, recordAttempt } from '../../test/support/tools'
 import { announce, install, mayChangeSystem, packagesAddedBy, unpack, updatePackageLists } from './apt'
 import { buildStandIn, lacksEngine, startEngine } from './docker'
 
@@ -19,7 +19,7 @@ export const startBroker = (options?: KafkaOptions) => startKafka({ ...options, 
 
 async function installJava(): Promise<void> {
   if (!mayChangeSystem || !(javaProblem() ?? mavenProblem())) return
-  announce('install Java and Maven with apt-get')
+  announce('install Java and Maven with apt-get, as far as they are missing')
   await updatePackageLists()
   await install(aptPackages.Java())
 }
@@ -60,7 +60,7 @@ async function setUpSystem(programs: Program[], { needsLists }: { needsLists: bo
   if (wanted.length > 0 || needsLists) {
     announce(wanted.length > 0 ? `install ${wanted.join(', ')} with apt-get` : "update apt's package lists")
     await updatePackageLists()
-    await install(wanted.flatMap(tool => aptPackages[tool]()))
+    await install(wanted.flatMap(packagesOf))
     for (const program of programs) lookFor(program)
   }
   if (needsEngine) {
@@ -69,10 +69,16 @@ async function setUpSystem(programs: Program[], { needsLists }: { needsLists: bo
   }
 }
 
+function packagesOf(tool: Installable): string[] {
+  const packages = aptPackages[tool]()
+  if (packages.length === 0) console.log(`Cannot install ${tool}: apt has no package of it`)
+  return packages
+}
+
 function goOnWithoutBroker(error: unknown): undefined {
   if (!(error instanceof NoBroker)) throw error
   console.log(`${error.message}\nThe tests that need a broker will be skipped.`)
-  record('Kafka', { problem: 'neither Docker nor Java can run a broker', remedy: error.remedy })
-  record('Docker', { problem: error.whyNoContainer })
-  record('Java', { problem: error.whyNoProcess, remedy: error.remedy })
+  recordAttempt('Kafka', { message: 'neither Docker nor Java can run a broker', remedy: error.remedy })
+  recordAttempt('Docker', error.whyNoContainer)
+  recordAttempt('Java', error.whyNoProcess)
 }

@@ -15,7 +15,7 @@ const emptyFiles = [
   ...['lab/model/a.ts', 'test/packaging/a.ts'],
 ]
 
-function verify(flags: string[]) {
+function verify(flags: string[], env = {}) {
   const clone = smallClone({
     ...Object.fromEntries(emptyFiles.map(path => [path, ''])),
     'src/a.test.ts': "test('runs', () => {}); test.skip('is turned off', () => {})",
@@ -26,7 +26,7 @@ function verify(flags: string[]) {
   })
   const PATH = pathWith()
   symlinkSync(process.execPath, join(PATH, 'node'))
-  return runScript([asUser(0), 'scripts/verify.ts', ...flags], { PATH, CI: 'true' }, clone)
+  return runScript([asUser(0), 'scripts/verify.ts', ...flags], { PATH, CI: 'true', ...env }, clone)
 }
 
 /** The arguments with which .ci/run calls npm. */
@@ -38,11 +38,12 @@ function callsOfGate(): string[] {
 test('without a broker, verify passes, and says what each missing tool has cost and how to get it', async () => {
   const result = await verify([])
   expect(result).toMatchObject({ status: 0, stdout: expect.stringContaining('No Kafka can run here') })
-  expect(result.lines.slice(-6)).toEqual([
+  expect(result.lines.slice(-7)).toEqual([
     expect.stringMatching(/^skipped +1 test for lack of OpenSSL .*To get OpenSSL, \w/),
     expect.stringMatching(/^skipped +3 tests for lack of Kafka .*To get Kafka, \w/),
     expect.stringMatching(/^skipped +2 tests for lack of Docker \(docker is missing\). To get Docker, \w/),
     expect.stringMatching(/^skipped .*is turned off$/),
+    expect.stringContaining('counts for both'),
     'No test has used a real broker.',
     expect.stringMatching(/^\d+ passed, 0 failed, 5 skipped$/),
   ])
@@ -51,6 +52,12 @@ test('without a broker, verify passes, and says what each missing tool has cost 
 test("with the gate's flags, every skipped test fails the run", async () => {
   const { status, lines } = await verify(callsOfGate()[0]!.split(' ').slice(3))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 5 failed$/)
+  expect(status).toBe(1)
+})
+
+test('verify fails without the broker that STICKY_TEST_BROKER asks for', async () => {
+  const { status, stdout } = await verify([], { STICKY_TEST_BROKER: 'container' })
+  expect(stdout).toMatch(/verify took.*FAILED +STICKY_TEST_BROKER=container, but docker is missing/s)
   expect(status).toBe(1)
 })
 

@@ -43,6 +43,13 @@ test.each([
   expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringMatching(advice) })
 })
 
+test('a user whose Docker is stopped, and whose PATH hides the JDK, is not told to install either', async () => {
+  const apt = { 'apt-get': '', 'apt-cache': 'echo Installed: 2:1.21-76' }
+  const PATH = pathWith({ ...apt, docker: 'exit 1', java: 'echo openjdk 11.0.2' })
+  const { stderr } = await runScript([asUser(1000), kafka], { PATH })
+  expect(stderr).toMatch(/To get a real broker, start Docker, or put Java .* first on PATH/)
+})
+
 /** An apt that has the JDK, but not Maven. */
 const aptGet = `echo Reading package lists
   case "$*" in
@@ -59,7 +66,10 @@ test('root is told first, gets the packages that can be had, and sees only the o
   expect(stderr).toContain('Not as a process: mvn is missing')
 })
 
-test('with --no-system-setup, root installs nothing', async () => {
-  const result = await runScript([asUser(0), kafka, '--no-system-setup'], debian())
+test.each([
+  ['after', ['--no-system-setup'], {}],
+  ['without', [], { npm_config_system_setup: '' }],
+])("with --no-system-setup %s npm's `--`, root installs nothing", async (_, flags, env) => {
+  const result = await runScript([asUser(0), kafka, ...flags], { ...debian(), ...env })
   expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('java is missing') })
 })

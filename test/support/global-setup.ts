@@ -1,11 +1,10 @@
 import { javaMember } from './java-member'
 import { engine, type RunningKafka, startKafka } from './kafka'
-import { DownloadFailed } from './kafka/java'
 import { fewThreads } from './kafka/properties'
-import type { BuildStandIn } from './kafka/types'
+import { type BuildStandIn, KafkaUnavailable } from './kafka/types'
 import { nodeImage } from './node-releases'
 import { installExample } from './program'
-import { isKnown, isMissing, record } from './tools'
+import { isKnown, isMissing, recordAttempt } from './tools'
 
 /** KIP-848 groups take their timeouts from the broker. By default, a killed member would take 45 s to expire. */
 const properties = {
@@ -26,8 +25,8 @@ export async function startSharedKafka(buildStandIn?: BuildStandIn): Promise<Run
   process.env.STICKY_TEST_SHARED_KAFKA = JSON.stringify({ brokers, network })
   process.env.STICKY_TEST_BROKER = network ? 'container' : 'process'
   if (network) process.env.KAFKA_IMAGE = network.image
-  record('Kafka', {})
-  record('Docker', { problem: whyNoContainer })
+  recordAttempt('Kafka')
+  recordAttempt('Docker', whyNoContainer)
   await Promise.all([network && findNodeImage(buildStandIn), isMissing('Java') || buildJavaMember()])
   return kafka
 }
@@ -36,14 +35,14 @@ async function findNodeImage(buildStandIn?: BuildStandIn): Promise<void> {
   try {
     process.env.NODE_IMAGE = await engine().findImage(nodeImage, buildStandIn)
   } catch (error) {
-    record('Docker', { problem: (error as Error).message, remedy: 'set NODE_IMAGE to an image with Node 24' })
+    recordAttempt('Docker', error as Error)
   }
 }
 
 /** Otherwise several test files would fetch the jars at once. After a compiler's error, they try again and fail. */
 const buildJavaMember = () =>
   javaMember().catch(error => {
-    if (error instanceof DownloadFailed) record('Java', { problem: error.message, remedy: error.remedy })
+    if (error instanceof KafkaUnavailable) recordAttempt('Java', error)
   })
 
 /** `verify` has started the broker already, or found that there is none. jest by itself fails without a broker. */

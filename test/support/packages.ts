@@ -4,8 +4,10 @@ import { javacProblem, javaProblem, mavenProblem, type Program } from './tools'
 
 export type Installable = Program | 'Docker'
 
+const policyOf = (name: string) => output('apt-cache', ['policy', name]) ?? ''
+const isInstalled = (name: string) => /Installed: \d/.test(policyOf(name))
 /** The version of a package that apt would install, if it has one. */
-const candidateOf = (name: string) => /Candidate: (\d\S*)/.exec(output('apt-cache', ['policy', name]) ?? '')?.[1]
+const candidateOf = (name: string) => /Candidate: (\d\S*)/.exec(policyOf(name))?.[1]
 
 export const knownToApt = (...names: string[]) => names.filter(candidateOf)
 
@@ -41,7 +43,7 @@ const homebrewPackages: Record<Installable, string | false> = {
 }
 
 const withoutPackage: Partial<Record<Installable, string>> = {
-  Java: 'install Java 17 or newer with Maven',
+  Java: 'put Java 17 or newer and Maven first on PATH, with a matching JAVA_HOME',
   Chromium: "install Chrome or Debian's package chromium, or set CHROMIUM to the path of such a browser",
   Docker: onMacOs ? 'install Docker Desktop' : 'run: curl -fsSL https://get.docker.com | sh',
 }
@@ -50,9 +52,8 @@ export const hasPackageManager = () => ['apt-get', 'brew'].some(hasCommand)
 
 /** What a user of this system has to do, as the end of a sentence. A command comes last, so that it can be copied. */
 export function howToGet(tool: Installable): string {
-  if (tool === 'Docker' && hasCommand('docker'))
-    return 'start Docker for this user, and run the command directly on its host'
-  const packages = hasCommand('apt-get') ? aptPackages[tool]() : []
+  // A package that is installed already would not help, as when an older program comes first on PATH.
+  const packages = hasCommand('apt-get') ? aptPackages[tool]().filter(name => !isInstalled(name)) : []
   const aptGet = isRoot ? 'apt-get' : 'sudo apt-get'
   if (packages.length > 0) return `run: ${aptGet} update && ${aptGet} install ${packages.join(' ')}`
   if (hasCommand('brew') && homebrewPackages[tool]) return `run: brew install ${homebrewPackages[tool]}`

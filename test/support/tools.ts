@@ -74,7 +74,7 @@ export interface Finding {
   /** Why the tool cannot be used. Undefined if it can. */
   problem?: string | undefined
   /** How to get the tool, if an installation is not the whole answer. */
-  remedy?: string
+  remedy?: string | undefined
 }
 
 const at = (location?: string): Finding => (location ? { location } : { problem: 'no usable version was found' })
@@ -95,9 +95,14 @@ export type Tool = Program | 'Kafka' | 'Docker'
 // A look starts programs, so the findings are kept in a variable, from which child processes get them too.
 const findings = (): Partial<Record<Tool, Finding>> => JSON.parse(process.env.STICKY_TEST_TOOLS ?? '{}')
 
-export function record(tool: Tool, finding: Finding): Finding {
+function record(tool: Tool, finding: Finding): Finding {
   process.env.STICKY_TEST_TOOLS = JSON.stringify({ ...findings(), [tool]: finding })
   return finding
+}
+
+/** Records what an attempt to use a tool has shown: that it works, or with a `failure` that it is missing. */
+export function recordAttempt(tool: Tool, failure?: { message: string; remedy?: string | undefined }): void {
+  record(tool, { problem: failure?.message, remedy: failure?.remedy })
 }
 
 /** Looks for a program even if there is an earlier finding, as after an installation. */

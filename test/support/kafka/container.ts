@@ -54,7 +54,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
       .withNetworkMode(name)
       .start()
       .catch(explainRefusal)
-    await checkReach(port)
+    await checkReach(container.getId(), port)
     return { id, address: `127.0.0.1:${port}`, ...(await controlsOf(container.getId())) }
   }
 
@@ -79,17 +79,21 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
 
 /** An error with an HTTP status is the engine's answer. Any other error means that the broker itself has failed. */
 function explainRefusal(error: Error & { statusCode?: number }): never {
-  throw error.statusCode ? new KafkaUnavailable(`the engine cannot run a container: ${error.message.trim()}`) : error
+  if (!error.statusCode) throw error
+  throw new KafkaUnavailable(`the engine cannot run a container: ${error.message.trim()}`, 'use another engine')
 }
 
 /**
  * In a dev container with the host's Docker socket, the broker's port is on the host's loopback, not on ours. A refused
  * connection is tried again for a few seconds, because an engine in a virtual machine forwards ports with a delay.
  */
-async function checkReach(port: number): Promise<void> {
-  await until('that the broker answers', () => brokerAnswers(port), { timeoutMs: 5000 }).catch(() => {
-    throw new KafkaUnavailable(`this process cannot reach the broker's container at 127.0.0.1:${port}`)
-  })
+async function checkReach(containerId: string, port: number): Promise<void> {
+  if (await until('that the broker answers', () => brokerAnswers(port), { timeoutMs: 5000 }).catch(() => false)) return
+  const container = (await docker()).getContainer(containerId)
+  if (!(await container.inspect()).State.Running)
+    throw new Error(`The broker has exited:\n${await container.logs({ stdout: true, stderr: true, tail: 20 })}`)
+  const problem = `this process cannot reach the broker's container at 127.0.0.1:${port}`
+  throw new KafkaUnavailable(problem, "run the command on Docker's host")
 }
 
 /** Turns broker properties into the Kafka image's environment variables: `node.id` becomes `KAFKA_NODE_ID`. */

@@ -16,9 +16,10 @@ let client: ReturnType<typeof connect> | undefined
 /** Returns a client of the container engine. Rejects with KafkaUnavailable if no engine can be used. */
 export const docker = () => (client ??= connect())
 
-/** Lets `docker()` try again, after an engine has been started. */
-export function forgetFailure(): void {
-  client = undefined
+/** Replaces what `docker()` has found before an attempt to start an engine. With a `failure`, it rejects with that. */
+export function afterEngineStart(failure?: KafkaUnavailable): void {
+  client = failure && Promise.reject(failure)
+  client?.catch(() => {})
 }
 
 async function connect() {
@@ -28,16 +29,21 @@ async function connect() {
   // for ever for an engine that hangs, and would silently take the default socket in place of one that refuses.
   await withProgress('asking Docker', run('docker', ['version'], { timeout: 20_000 })).catch(({ code, stderr }) => {
     if (code === 'ENOENT') throw new KafkaUnavailable('docker is missing')
-    const reason = /permission denied/i.test(stderr) ? ' (permission denied)' : ''
-    throw new KafkaUnavailable(`no container engine responds${address ? ` at ${address}` : ''}${reason}`)
+    const problem = `no container engine responds${address ? ` at ${address}` : ''}`
+    if (!/permission denied/i.test(stderr)) throw new KafkaUnavailable(problem, 'start Docker')
+    throw new KafkaUnavailable(`${problem} (permission denied)`, 'add your user to the group "docker"')
   })
   if (address && !/^(unix:|tcp:\/\/(localhost|127\.0\.0\.1):)/.test(address))
     throw new KafkaUnavailable(
       `the container engine at ${address} is on another host, but the broker has to be at 127.0.0.1`,
+      'use an engine on this machine',
     )
   if (address) process.env.DOCKER_HOST = address
   const { container } = await getContainerRuntimeClient().catch(({ message }) => {
-    throw new KafkaUnavailable(`testcontainers cannot use the engine of the docker command: ${message}`)
+    throw new KafkaUnavailable(
+      `testcontainers cannot use the engine of the docker command: ${message}`,
+      "set DOCKER_HOST to the engine's socket",
+    )
   })
   return container.dockerode
 }
@@ -62,7 +68,10 @@ export async function findImage(image: Image, buildStandIn?: BuildStandIn): Prom
     await buildStandIn?.(image)
     if (await isPresent(image.standIn)) return image.standIn
   }
-  throw new KafkaUnavailable(`the container engine cannot pull ${name}`)
+  throw new KafkaUnavailable(
+    `the container engine cannot pull ${name}`,
+    `set ${image.variable} to an image that the engine can pull`,
+  )
 }
 
 async function isPresent(name: string): Promise<boolean> {

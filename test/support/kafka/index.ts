@@ -1,7 +1,6 @@
 import { askUntil } from '../broker-view'
 import { hasPackageManager, howToGet } from '../packages'
 import { say, withProgress } from '../wait'
-import { DownloadFailed } from './java'
 import { startProcessKafka } from './process'
 import { type Image, type KafkaOptions, KafkaUnavailable, NoBroker, type RunningKafka } from './types'
 
@@ -29,7 +28,7 @@ export async function startKafka(options: KafkaOptions = {}): Promise<RunningKaf
   const { network, whyNoContainer } = kafka
   if (options.announce)
     console.log(
-      `Kafka in ${network ? `containers of ${network.image}` : `processes of this machine: ${whyNoContainer}`}`,
+      `Kafka in ${network ? `containers of ${network.image}` : `processes of this machine: ${whyNoContainer?.message}`}`,
     )
   // The first request makes a new cluster create __consumer_offsets. If a consumer sent it, that would take so long on
   // a busy machine that stock kafkajs runs out of retries. With TLS or SASL, this function lacks the credentials.
@@ -44,13 +43,13 @@ async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka>
     throw new KafkaUnavailable(`STICKY_TEST_BROKER must be container or process, not ${wanted}`)
   const demand = options.asProcesses ? 'This broker has to run on Java' : `STICKY_TEST_BROKER=${wanted}`
 
-  let whyNoContainer = demand
+  let whyNoContainer = new KafkaUnavailable(demand, 'unset STICKY_TEST_BROKER')
   try {
     if (wanted !== 'process') return await inContainers(options)
   } catch (error) {
     if (!(error instanceof KafkaUnavailable)) throw error
     if (wanted) throw new KafkaUnavailable(`${demand}, but ${error.message}`)
-    whyNoContainer = error.message
+    whyNoContainer = error
   }
 
   try {
@@ -58,11 +57,18 @@ async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka>
     return { ...(await withProgress('starting Kafka', startProcessKafka(options))), whyNoContainer }
   } catch (error) {
     if (!(error instanceof KafkaUnavailable)) throw error
-    const remedy = error instanceof DownloadFailed ? error.remedy : howToGet('Java')
-    if (wanted) throw new KafkaUnavailable(`${demand}, but ${error.message}\n  To get a broker, ${remedy}`)
-    const isEnough = hasPackageManager() && !(error instanceof DownloadFailed)
-    throw new NoBroker(whyNoContainer, error.message, isEnough ? remedy : `${remedy}, or ${howToGet('Docker')}`)
+    if (!wanted) throw new NoBroker(whyNoContainer, error, howToGetBroker(whyNoContainer, error))
+    throw new KafkaUnavailable(
+      `${demand}, but ${error.message}\n  To get a broker, ${error.remedy ?? howToGet('Java')}`,
+    )
   }
+}
+
+/** Names at most one command, and that one last: the one for Java if a package manager can help, else Docker's. */
+function howToGetBroker(docker: KafkaUnavailable, java: KafkaUnavailable): string {
+  const forJava = java.remedy ?? howToGet('Java')
+  if (docker.remedy) return `${docker.remedy}, or ${forJava}`
+  return hasPackageManager() && !java.remedy ? forJava : `${forJava}, or ${howToGet('Docker')}`
 }
 
 async function inContainers(options: KafkaOptions): Promise<RunningKafka> {

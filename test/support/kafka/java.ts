@@ -28,10 +28,6 @@ export function checkJava(): void {
   if (problem) throw new KafkaUnavailable(problem)
 }
 
-export class DownloadFailed extends KafkaUnavailable {
-  readonly remedy = 'give Maven a working mirror or proxy in ~/.m2/settings.xml'
-}
-
 /** Returns a directory with the jars of Kafka's broker and client. The default version is that of pom.xml. */
 export function fetchJars(version?: string): Promise<string> {
   return cached(`kafka/jars-${contentHash([pom])}${version ? `-${version}` : ''}`, async staging => {
@@ -45,7 +41,8 @@ export function fetchJars(version?: string): Promise<string> {
     await run('mvn', args, { env }).catch(error => {
       // Maven's first error has the cause, and the others are general advice.
       const cause = /ERROR\S* (.+?)( -> .*)?$/m.exec(error.stdout)?.[1] ?? error.message
-      throw new DownloadFailed(`mvn could not fetch Kafka's jars: ${cause}`)
+      const remedy = 'give Maven a working mirror or proxy in ~/.m2/settings.xml'
+      throw new KafkaUnavailable(`mvn could not fetch Kafka's jars: ${cause}`, remedy)
     })
   })
 }

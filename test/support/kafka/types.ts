@@ -78,7 +78,7 @@ export interface KafkaAddress {
 export interface RunningKafka extends KafkaAddress {
   readonly nodes: readonly KafkaNode[]
   /** Set if the nodes are processes. */
-  readonly whyNoContainer?: string
+  readonly whyNoContainer?: KafkaUnavailable
   /** Ends every node and removes its data. */
   remove(): Promise<void>
 }
@@ -86,16 +86,24 @@ export interface RunningKafka extends KafkaAddress {
 /** Thrown if this machine lacks what a broker needs, but not if a broker fails. The message is meant for the user. */
 export class KafkaUnavailable extends Error {
   override readonly name = 'KafkaUnavailable'
+
+  /** @param remedy what the user can do, if that is not to install something. */
+  constructor(
+    message: string,
+    readonly remedy?: string,
+  ) {
+    super(message)
+  }
 }
 
 /** Thrown if any kind of broker would do, and none can run. Only after this error may a command go on without one. */
 export class NoBroker extends KafkaUnavailable {
   constructor(
-    readonly whyNoContainer: string,
-    readonly whyNoProcess: string,
-    readonly remedy: string,
+    readonly whyNoContainer: KafkaUnavailable,
+    readonly whyNoProcess: KafkaUnavailable,
+    remedy: string,
   ) {
-    const reasons = `  Not in a container: ${whyNoContainer}\n  Not as a process: ${whyNoProcess}`
-    super(`No Kafka can run here.\n${reasons}\n  To get a real broker, ${remedy}`)
+    const reasons = `  Not in a container: ${whyNoContainer.message}\n  Not as a process: ${whyNoProcess.message}`
+    super(`No Kafka can run here.\n${reasons}\n  To get a real broker, ${remedy}`, remedy)
   }
 }
