@@ -44,7 +44,7 @@ export function run(command: string, args: string[], { env, buffered, whenIdle }
 
 /**
  * Runs a step of the set-up with the user's variables and some `changes`, and returns its stdout. Shows only that
- * `what` is still running. If the program fails, the error's message has the last lines of its output.
+ * `what` is still running. If the program fails, the error's message has its first error and its last lines.
  */
 export function runQuietly(what: string, [command, ...args]: string[], changes?: NodeJS.ProcessEnv): Promise<string> {
   const options = { cwd: root, env: { ...downloadEnvironment(), ...changes }, maxBuffer: 1e9 }
@@ -52,7 +52,9 @@ export function runQuietly(what: string, [command, ...args]: string[], changes?:
     const child = execFile(command!, args, options, (error, stdout, stderr) => {
       if (!error) return resolve(stdout)
       const lines = (stdout + stderr || error.message).trim().split(/\s*\n/)
-      reject(new Error(lines.slice(-8).join('\n    ')))
+      const firstError = lines.findIndex(line => /\berror\b[: ]/i.test(line))
+      const shown = lines.filter((_, i) => i === firstError || i >= lines.length - 8)
+      reject(new Error(shown.join('\n    ')))
     })
     // Nobody would see a question, so the program must not wait for an answer.
     child.stdin?.end()
