@@ -29,7 +29,11 @@ async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTest
   const ready = hasTests ? setUpTests({ isFull }).catch(fail) : undefined
   rmSync(coverageFolder, { recursive: true, force: true })
   mkdirSync(results, { recursive: true })
-  if ((await step('build', [tsx, 'scripts/build.ts', '--force', ...(hasSuite ? ['--maps'] : [])])) !== 0) return
+  if ((await step('build', [tsx, 'scripts/build.ts', '--force', ...(hasSuite ? ['--maps'] : [])])) !== 0) {
+    // An exit in the middle of an installation would leave dpkg in need of repair.
+    await ready
+    return
+  }
 
   const simulated = hasSuite ? simulateSuite() : simulate('saved')
   if (hasTests) await checkCode(isFull)
@@ -80,12 +84,8 @@ async function checkCode(isFull: boolean) {
 
 /** Runs `mutate` and `chaos` at their smallest size, only to see that these commands work. */
 async function tryNightlyCommands() {
-  await step('mutate', [
-    '--import=tsx',
-    'test/mutation/main.ts',
-    '--count=3',
-    '--tests=^random differential tests, seed 1$',
-  ])
+  const fewTests = '--tests=^random differential tests, seed 1$'
+  await step('mutate', ['--import=tsx', 'test/mutation/main.ts', '--count=3', fewTests])
   if (isKnown('Kafka') && isMissing('Kafka')) summary.addSkip('chaos', ['Kafka'])
   else await step('chaos', ['--import=tsx', 'integration/chaos.ts', '--minutes=0.1', '--seed=1'])
 }

@@ -1,5 +1,4 @@
 // Gets packages of Debian or Ubuntu. A failure is reported but not thrown: the tool then simply stays missing.
-import { mkdir } from 'node:fs/promises'
 import { cached } from '../../test/support/cache'
 import { hasCommand, isRoot, output } from '../../test/support/system'
 import { runQuietly } from '../run'
@@ -31,7 +30,7 @@ export async function install(packages: string[]): Promise<void> {
   if (packages.length === 0) return
   console.log(`apt-get install ${packages.join(' ')}`)
   // Slim images can lack this folder, and the installation of Java then fails.
-  await mkdir('/usr/share/man/man1', { recursive: true }).catch(() => {})
+  output('mkdir', ['-p', '/usr/share/man/man1'])
   try {
     // A new machine often installs its updates at this time, and holds dpkg's lock for that.
     await aptGet('install', '-y', '-o', 'DPkg::Lock::Timeout=60', '--no-install-recommends', '--no-remove', ...packages)

@@ -29,9 +29,9 @@ test('a real broker that fails is an error of the demo', async () => {
 })
 
 test("a failed download of the jars counts as no broker, with Maven's reason", async () => {
-  const mvn = mavenThat("echo '[ERROR] Unknown host -> [Help 1]'; echo '[ERROR] Try -X'; exit 1")
+  const mvn = mavenThat("printf '[ERROR] %s\\n' Unresolved: 'Unknown host' '-> [Help 1]' 'Try -X'; exit 1")
   const { stderr } = await runScript([kafka], { PATH: pathWith({ java, mvn }) }, smallClone())
-  expect(stderr).toMatch(/No Kafka can run here.*jars: Unknown host\n +To get a real broker, .*docker/is)
+  expect(stderr).toMatch(/No Kafka can run here.*jars: Unresolved: Unknown host\n +To get a real broker, .*docker/is)
 })
 
 test.each([

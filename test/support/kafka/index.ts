@@ -26,10 +26,8 @@ const kafkaImage: Image = {
 export async function startKafka(options: KafkaOptions = {}): Promise<RunningKafka> {
   const kafka = await startFirstThatWorks(options)
   const { network, whyNoContainer } = kafka
-  if (options.announce)
-    console.log(
-      `Kafka in ${network ? `containers of ${network.image}` : `processes of this machine: ${whyNoContainer?.message}`}`,
-    )
+  const where = network ? `containers of ${network.image}` : `processes of this machine: ${whyNoContainer?.message}`
+  if (options.announce) console.log(`Kafka in ${where}`)
   // The first request makes a new cluster create __consumer_offsets. If a consumer sent it, that would take so long on
   // a busy machine that stock kafkajs runs out of retries. With TLS or SASL, this function lacks the credentials.
   if (!options.properties?.['listener.security.protocol.map'])

@@ -1,6 +1,7 @@
 /** Downloads Kafka's jars from Maven Central, and compiles the project's Java programs against those jars. */
 import { readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 import { cached, contentHash, run } from '../cache'
 import { downloadEnvironment } from '../environment.cjs'
 import { root } from '../root'
@@ -39,8 +40,9 @@ export function fetchJars(version?: string): Promise<string> {
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
     const env = { MAVEN_OPTS: shortLivedJvm.join(' '), ...downloadEnvironment() }
     await run('mvn', args, { env }).catch(error => {
-      // Maven's first error has the cause, and the others are general advice.
-      const cause = /ERROR\S* (.+?)( -> .*)?$/m.exec(error.stdout)?.[1] ?? error.message
+      // The cause can take several lines. What follows the arrow is general advice.
+      const [report = ''] = stripVTControlCharacters(error.stdout || error.message).split('-> [Help')
+      const cause = report.replace(/(\s|\[ERROR\])+/g, ' ').trim()
       const remedy = 'give Maven a working mirror or proxy in ~/.m2/settings.xml'
       throw new KafkaUnavailable(`mvn could not fetch Kafka's jars: ${cause}`, remedy)
     })
