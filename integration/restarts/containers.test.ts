@@ -1,5 +1,4 @@
 /** Restarts in real containers, with the default `stateDirectory`. A test that waits for a session timeout fails. */
-import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, test } from '@jest/globals'
@@ -10,6 +9,7 @@ import { Container } from '../../test/support/kafka/container'
 import { docker } from '../../test/support/kafka/engine'
 import { parseRecord } from '../../test/support/program'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
+import { output } from '../../test/support/system'
 import { createTopics } from '../../test/support/topics'
 import { until } from '../../test/support/wait'
 import { temporaryDirectory } from '../../test/support/watchdog'
@@ -17,7 +17,7 @@ import { temporaryDirectory } from '../../test/support/watchdog'
 const { network } = sharedKafka
 const { NODE_IMAGE = '' } = process.env
 /** A rootless engine may ignore a memory limit, and the leak would then fill the machine's memory. */
-const limitsMemory = () => spawnSync('docker', ['info', '--format={{.MemoryLimit}}']).stdout.includes('true')
+const limitsMemory = () => output('docker', ['info', '--format={{.MemoryLimit}}'])?.includes('true')
 const testWithMemoryLimit = network && limitsMemory() ? test : test.skip
 
 type HostConfig = { NetworkMode?: string; [setting: string]: unknown }

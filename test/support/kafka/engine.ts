@@ -1,9 +1,9 @@
 /** Connects to the container engine that the `docker` command uses, and gets images into it. */
-import { spawnSync } from 'node:child_process'
 import { getContainerRuntimeClient, ImageName } from 'testcontainers'
 import { run } from '../cache'
 import { downloadEnvironment } from '../environment.cjs'
 import { root } from '../root'
+import { output } from '../system'
 import { say, withProgress } from '../wait'
 import { type BuildStandIn, type Image, KafkaUnavailable } from './types'
 
@@ -50,9 +50,8 @@ async function connect() {
 
 /** The address of the engine that the `docker` command uses, if the command tells it. */
 export function addressOfContext(): string | undefined {
-  const args = ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']
-  const { status, stdout } = spawnSync('docker', args, { encoding: 'utf8' })
-  return status === 0 && stdout.includes('://') ? stdout.trim() : undefined
+  const address = output('docker', ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}'])
+  return address?.includes('://') ? address : undefined
 }
 
 /**
