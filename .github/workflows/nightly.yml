@@ -56,28 +56,31 @@ jobs:
           name: ${{ matrix.name }}
           path: build
 
-  # Docker cannot start in this container, so this is the one job that allows skips. It checks which ones there are.
+  # Docker cannot start in these containers, so this is the one job that allows skips. It checks which ones there are.
   only-node:
-    name: the README's commands with nothing but Node, as ${{ matrix.user }}
+    name: the README's commands with nothing but Node, in ${{ matrix.image }} as ${{ matrix.user }}
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
-        user: [root, node]
+        include:
+          - { image: "node:24-trixie-slim", user: root, broker: real }
+          - { image: "node:24-trixie-slim", user: node, broker: simulated }
+          - { image: "node:24-alpine", user: root, broker: simulated }
     steps:
       - uses: actions/checkout@v7
       - shell: bash # with pipefail
         run: |
-          git archive --prefix=project/ HEAD | docker run --rm -i --user ${{ matrix.user }} node:24-trixie-slim \
-            bash -c 'cd && tar -x && cd project && npm run demo && npm run verify; exit' | tee output.log
-      - name: root gets a real broker, and lacks only Docker
-        if: matrix.user == 'root'
+          git archive --prefix=project/ HEAD | docker run --rm -i --user ${{ matrix.user }} ${{ matrix.image }} \
+            sh -c 'cd && tar -x && cd project && npm run demo && npm run verify; exit' | tee output.log
+      - name: root with apt gets a real broker, and lacks only Docker
+        if: matrix.broker == 'real'
         run: |
           test "$(grep -c '^Kafka in processes' output.log)" = 2
           test -z "$(grep '^skipped ' output.log | grep -v 'for lack of Docker')"
-      - name: a user is told that there is no real broker
-        if: matrix.user == 'node'
+      - name: everybody else is told that there is no real broker
+        if: matrix.broker == 'simulated'
         run: grep '^The broker was simulated' output.log && grep '^No test has used a real broker' output.log
 
   macos:

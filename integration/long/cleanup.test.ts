@@ -13,8 +13,12 @@ const serve = compile('scripts/kafka.ts')
 const linesOf = (command: string, ...args: string[]): string[] =>
   spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/\S.*/g) ?? []
 
+/** A column of `ps` for a process, or nothing if the process is gone. BusyBox's `ps` cannot select a process. */
+const ps = (column: string, pid: string) =>
+  linesOf('ps', '-A', '-o', 'pid=', '-o', `${column}=`).flatMap(line => line.match(`^${pid} +(.*)`)?.[1] ?? [])
+
 /** Whether the process is still running. A zombie (state Z in `ps`) has exited already, so it counts as not running. */
-const isAlive = (pid: string) => linesOf('ps', '-o', 'stat=', '-p', pid).some(state => !state.startsWith('Z'))
+const isAlive = (pid: string) => ps('stat', pid).some(state => !state.startsWith('Z'))
 
 async function startServing(STICKY_TEST_BROKER: string) {
   const program = startProgram(serve, { STICKY_TEST_BROKER })
@@ -34,7 +38,7 @@ test.each([
   const children = linesOf('pgrep', '-P', String(child.pid))
   // `npm run kafka` starts at least three children: two producers and the clean-up process of test/support/watchdog.ts.
   expect(children.length).toBeGreaterThanOrEqual(3)
-  const commandLines = linesOf('ps', '-ww', '-o', 'args=', '-p', children.join(','))
+  const commandLines = children.flatMap(pid => ps('args', pid))
   const directories = commandLines.flatMap(line => line.match(`${tmpdir()}/kafka-\\w+`) ?? [])
   const filter = ['-q', '--filter', `label=kafkajs-sticky-assignor.owner=${child.pid}`]
   const inEngine = () => [...linesOf('docker', 'ps', '-a', ...filter), ...linesOf('docker', 'network', 'ls', ...filter)]

@@ -37,7 +37,7 @@ async function newProject(name: string) {
   }
 }
 
-test('the walkthrough shows the moves that it promises (needs Docker and Compose)', async () => {
+test('the walkthrough shows the moves that it promises (needs Docker and Compose and Bash)', async () => {
   const env = await newProject('walk')
   const steps = codeBlocks(page, 'sh')
   const down = steps.pop()!
@@ -74,7 +74,7 @@ test('the walkthrough shows the moves that it promises (needs Docker and Compose
   expect(output).not.toMatch(/pull|error/i)
 })
 
-test('ASSIGNOR=plain shows the plain assigner, without a warning (needs Docker and Compose)', async () => {
+test('ASSIGNOR=plain shows the plain assigner, without a warning (needs Docker and Compose and Bash)', async () => {
   const steps = codeBlocks(page, 'sh')
   const env = { ...(await newProject('plain')), ASSIGNOR: 'plain' }
   const ofVisitor = 'docker exec $(docker compose ps -q moves) node -p "\'visitor: \' + process.env.ASSIGNOR"'

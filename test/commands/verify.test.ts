@@ -49,7 +49,7 @@ test('without a broker, verify passes, and says what each missing tool has cost 
   ])
 })
 
-test("with the gate's flags, every skipped test fails the run", async () => {
+test("with the gate's flags, every skipped test fails the run (needs Bash)", async () => {
   const { status, lines } = await verify(callsOfGate()[0]!.split(' ').slice(3))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 5 failed$/)
   expect(status).toBe(1)
@@ -65,7 +65,7 @@ test('a misspelt flag is refused, so that it cannot weaken the gate', async () =
   expect(await verify(['--no-skip'])).toMatchObject({ status: 1, stderr: expect.stringContaining("'--no-skip'") })
 })
 
-test('the gate and the workflows allow skips only in the job that has nothing but Node', () => {
+test('the gate and the workflows allow skips only in the job that has nothing but Node (needs Bash)', () => {
   expect(callsOfGate()).toEqual(['run verify -- --no-skips', 'run test:suite -- --no-skips'])
   const jobs = projectFiles()
     .filter(file => file.startsWith('.github/workflows/'))

@@ -27,6 +27,7 @@ export const aptPackages: Record<Installable, () => string[]> = {
   PostgreSQL: () => ['postgresql'],
   Docker: () => ['docker.io', 'iptables', ...(hasCommand('docker') ? [] : knownToApt('docker-cli'))],
   Compose: () => [knownToApt('docker-compose-v2')[0] ?? 'docker-compose'],
+  Bash: () => ['bash'],
 }
 
 const onMacOs = process.platform === 'darwin'
@@ -40,6 +41,7 @@ const homebrewPackages: Record<Installable, string | false> = {
   PostgreSQL: 'postgresql@17 && brew link --force postgresql@17',
   Docker: onMacOs && '--cask docker-desktop',
   Compose: 'docker-compose',
+  Bash: 'bash',
 }
 
 const withoutPackage: Partial<Record<Installable, string>> = {

@@ -86,6 +86,7 @@ const finders = {
   Prometheus: () => at(findPrometheus()),
   PostgreSQL: () => at(findPostgres()),
   Compose: () => at(findCompose()),
+  Bash: (): Finding => ({ problem: problemWith('bash', '3.2') }),
 }
 
 export type Program = keyof typeof finders
