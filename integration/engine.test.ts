@@ -1,17 +1,31 @@
 /** How the demo and the tests use the developer's container engine. */
+import { randomUUID } from 'node:crypto'
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { run } from '../test/support/cache'
 import { compile } from '../test/support/compile'
+import { brokenBrokers } from '../test/support/kafka/broken-brokers'
 import { addressOfContext, docker } from '../test/support/kafka/engine'
+import { startProgram } from '../test/support/program'
 import { sharedKafka } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
 import { childEnv, removeOnExit, temporaryDirectory } from '../test/support/watchdog'
 
 const { network } = sharedKafka
 /** Podman's `docker` command has no contexts. */
 const socketOfEngine = /^unix:\/\/(.+)/.exec(addressOfContext() ?? '')?.[1]
 const withContexts = socketOfEngine ? test : test.skip
+
+/** Returns the name of an image that runs this Node program in place of a broker. */
+async function imageOf(broker: string): Promise<string> {
+  const image = `localhost/kafka:broken-${randomUUID()}`
+  removeOnExit('image', image)
+  const settings = { Image: process.env.NODE_IMAGE, Cmd: ['node', '-e', `const port = 9092\n${broker}`] }
+  const container = await (await docker()).createContainer(settings)
+  await run('docker', ['commit', container.id, image]).finally(() => container.remove({ v: true }))
+  return image
+}
 
 /** Runs a demo that by default cannot get Kafka's image, and returns what it says on stderr. */
 function failedDemo(changes: NodeJS.ProcessEnv): Promise<string> {
@@ -43,15 +57,32 @@ describe('the container engine (needs Docker)', () => {
     )
   })
 
-  test('does not count as missing if its broker starts and then exits', async () => {
-    const KAFKA_IMAGE = `localhost/kafka:exits-${process.pid}`
-    removeOnExit('image', KAFKA_IMAGE)
-    const broker = `net.createServer(() => { throw new Error('Out of memory') })
-      .listen(9092, () => console.log('Kafka Server started'))`
-    const settings = { Image: process.env.NODE_IMAGE, Cmd: ['node', '-e', broker] }
-    const container = await (await docker()).createContainer(settings)
-    await run('docker', ['commit', container.id, KAFKA_IMAGE]).finally(() => container.remove({ v: true }))
-    expect(await failedDemo({ KAFKA_IMAGE })).toMatch(/The broker has exited.*Out of memory/s)
+  test('gives way to Java if its broker dies at the start, and shows the log (needs Java)', async () => {
+    const env = { STICKY_TEST_BROKER: '', KAFKA_IMAGE: await imageOf(brokenBrokers.exitsAtOnce) }
+    const { child, output, end } = startProgram([compile('scripts/demo/main.ts'), '--no-system-setup'], env)
+    // The demo prints its table's header once it has written records to the broker.
+    const hasBegun = () => output.some(line => line.includes('Each consumer is a process'))
+    await until('that the demo begins or ends', () => hasBegun() || child.exitCode !== null)
+    await end('SIGKILL')
+    expect(output.join('\n')).toMatch(
+      /The broker is broken\..*Kafka in processes of this machine: the broker has exited with status 1.*Each consumer/s,
+    )
+  })
+
+  test.each([
+    ['exitsAtRequest', 'the broker has exited with status 1'],
+    ['staysSilent', 'the broker accepts connections at \\S+, but does not answer'],
+  ] as const)('STICKY_TEST_BROKER=container fails with the log of a broker that %s', async (broker, reason) => {
+    expect(await failedDemo({ KAFKA_IMAGE: await imageOf(brokenBrokers[broker]) })).toMatch(
+      new RegExp(`The broker is broken\\..*\nSTICKY_TEST_BROKER=container, but ${reason}\n$`, 's'),
+    )
+  })
+
+  test('does not give way if its broker fails after the first answer', async () => {
+    const KAFKA_IMAGE = await imageOf(brokenBrokers.exitsAfterAnswer)
+    expect(await failedDemo({ STICKY_TEST_BROKER: '', KAFKA_IMAGE })).toMatch(
+      /Error: .*the broker has exited with status 1.*The broker is broken\./s,
+    )
   })
 
   withContexts('is the one of `docker context`', async () => {

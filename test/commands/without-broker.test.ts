@@ -1,6 +1,7 @@
 /** `npm run demo` and `npm run kafka` on machines that cannot run a broker. */
 import { expect, test } from '@jest/globals'
 import { expectReadmeExcerpt } from '../support/demo-output'
+import { brokenBrokers as brokers } from '../support/kafka/broken-brokers'
 import { asUser, pathWith, runScript } from '../support/machine'
 import { smallClone } from './small-clone'
 
@@ -23,9 +24,31 @@ test.each(['container', 'process', 'typo'])('STICKY_TEST_BROKER=%s never gets a 
   expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringMatching(/^STICKY_TEST_BROKER/) })
 })
 
-test('a real broker that fails is an error of the demo', async () => {
-  const result = await runScript([demo], { PATH: pathWith({ java, mvn: mavenThat('true') }) }, smallClone())
-  expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('The broker is broken.') })
+/** A machine whose Java formats the broker's storage, and then runs this Node program in place of the broker. */
+function withBroker(program: string) {
+  const broker = `case "$*" in
+    *StorageTool*) exit ;;
+    *kafka.Kafka*) exec "$STICKY_TEST_NODE" -e "$STICKY_TEST_PROGRAM" -- "$@" ;;
+  esac`
+  const port = `/PLAINTEXT:[^:]+:(\\d+)/.exec(fs.readFileSync(process.argv.at(-1), 'utf8'))[1]`
+  const PATH = pathWith({ java: `${broker}\n${java}`, mvn: mavenThat('true') })
+  return { PATH, STICKY_TEST_NODE: process.execPath, STICKY_TEST_PROGRAM: `const port = ${port}\n${program}` }
+}
+
+test.each([
+  ['cannot format its storage', () => ({ PATH: pathWith({ java, mvn: mavenThat('true') }) }), /cannot format/],
+  ['exits at its start', () => withBroker(brokers.exitsAtOnce), /the broker has exited with status 1/],
+  ['exits at its first request', () => withBroker(brokers.exitsAtRequest), /the broker has exited with status 1/],
+])('a Java broker that %s counts as no broker, with its reason and its log', async (_, machine, reason) => {
+  const { stderr } = await runScript([kafka], machine(), smallClone())
+  expect(stderr).toMatch(/The broker is broken\..*No Kafka can run here/s)
+  expect(/Not as a process: .*/.exec(stderr)?.[0]).toMatch(reason)
+})
+
+test('a Java broker that fails after its first answer is an error of the demo', async () => {
+  const result = await runScript([demo], withBroker(brokers.exitsAfterAnswer), smallClone())
+  const stderr = expect.stringMatching(/the broker has exited with status 1.*The broker is broken\./s)
+  expect(result).toMatchObject({ status: 1, stdout: expect.not.stringContaining('simulated'), stderr })
 })
 
 test("a failed download of the jars counts as no broker, with Maven's reason", async () => {

@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto'
+import type { Readable } from 'node:stream'
 import { GenericContainer, Wait } from 'testcontainers'
-import { until } from '../wait'
+import { seconds, until } from '../wait'
 import { removeOnExit } from '../watchdog'
 import { docker } from './engine'
 import { brokerHeap, shortLivedJvm } from './java'
-import { brokerAnswers, freePort } from './ports'
+import { accepts, freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
+import { endOfLog, firstAnswer, portDelay, showingLogOnFailure } from './startup'
 import { type KafkaNode, type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 
 const readyText = 'Kafka Server started'
+const startTimeoutMs = 240_000
 
 /** A container with settings of Docker's API that testcontainers has no method for. */
 export class Container extends GenericContainer {
@@ -21,7 +24,7 @@ export class Container extends GenericContainer {
   }
 }
 
-/** @throws KafkaUnavailable if the engine refuses to run a container, or if this process cannot reach the brokers. */
+/** Resolves when each broker has answered a request. After a failure, no container is left. */
 export async function startContainerKafka(image: string, options: KafkaOptions): Promise<RunningKafka> {
   const engine = await docker()
   const name = `kafka-${process.pid}-${randomBytes(3).toString('hex')}`
@@ -45,17 +48,22 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
     const jvm = { KAFKA_HEAP_OPTS: brokerHeap.join(' '), KAFKA_JVM_PERFORMANCE_OPTS: shortLivedJvm.join(' ') }
     // The broker has no password, and testcontainers would publish its port on every address.
     const PortBindings = { '9092/tcp': [{ HostIp: '127.0.0.1', HostPort: String(port) }] }
-    const container = await new Container(image, { PortBindings })
+    const container = new Container(image, { PortBindings })
+      .withName(`${name}-${host}`)
       .withEnvironment({ ...environment, ...jvm })
       .withNetworkAliases(host)
-      .withWaitStrategy(Wait.forLogMessage(readyText))
-      .withStartupTimeout(240_000)
+      // If testcontainers waited for the broker, it would remove a container that fails, and the log with it.
+      .withWaitStrategy(Wait.forAll([]))
       .withLabels(labels)
       .withNetworkMode(name)
-      .start()
-      .catch(explainRefusal)
-    await checkReach(container.getId(), port)
-    return { id, address: `127.0.0.1:${port}`, ...(await controlsOf(container.getId())) }
+    const { untilStarted, ...controls } = await controlsOf(`${name}-${host}`)
+    await showingLogOnFailure(controls, async () => {
+      await container.start().catch(explainRefusal)
+      await untilStarted()
+      await checkReach(port)
+      await firstAnswer(port)
+    })
+    return { id, address: `127.0.0.1:${port}`, ...controls }
   }
 
   async function remove(): Promise<void> {
@@ -83,17 +91,12 @@ function explainRefusal(error: Error & { statusCode?: number }): never {
   throw new KafkaUnavailable(`the engine cannot run a container: ${error.message.trim()}`, 'use another engine')
 }
 
-/**
- * In a dev container with the host's Docker socket, the broker's port is on the host's loopback, not on ours. A refused
- * connection is tried again for a few seconds, because an engine in a virtual machine forwards ports with a delay.
- */
-async function checkReach(containerId: string, port: number): Promise<void> {
-  if (await until('that the broker answers', () => brokerAnswers(port), { timeoutMs: 5000 }).catch(() => false)) return
-  const container = (await docker()).getContainer(containerId)
-  if (!(await container.inspect()).State.Running)
-    throw new Error(`The broker has exited:\n${await container.logs({ stdout: true, stderr: true, tail: 20 })}`)
-  const problem = `this process cannot reach the broker's container at 127.0.0.1:${port}`
-  throw new KafkaUnavailable(problem, "run the command on Docker's host")
+/** In a dev container with the host's Docker socket, the broker's port is on the host's loopback, not on ours. */
+async function checkReach(port: number): Promise<void> {
+  await until('that the port is open', () => accepts('127.0.0.1', port), portDelay).catch(() => {
+    const problem = `this process cannot reach the broker's container at 127.0.0.1:${port}`
+    throw new KafkaUnavailable(problem, "run the command on Docker's host")
+  })
 }
 
 /** Turns broker properties into the Kafka image's environment variables: `node.id` becomes `KAFKA_NODE_ID`. */
@@ -102,11 +105,44 @@ function toEnvironment(properties: Record<string, string>): Record<string, strin
   return Object.fromEntries(Object.entries(properties).map(([name, value]) => [variable(name), value]))
 }
 
-async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | 'address'>> {
-  const container = (await docker()).getContainer(containerId)
-  const log = async () => (await container.logs({ stdout: true, stderr: true })).toString()
+/** Docker's API puts 8 bytes before each piece of a log. The last four are the piece's length. */
+function withoutHeaders(log: Buffer): string {
+  const pieces: Buffer[] = []
+  for (let at = 0; at < log.length; at += 8 + pieces.at(-1)!.length)
+    pieces.push(log.subarray(at + 8, at + 8 + log.readUInt32BE(at + 4)))
+  return Buffer.concat(pieces).toString()
+}
+
+async function controlsOf(containerName: string) {
+  const container = (await docker()).getContainer(containerName)
+  const log = async () => withoutHeaders(await container.logs({ stdout: true, stderr: true }))
+
+  /**
+   * Waits for the broker to log its start. Streams the log, because polling would take CPU time from the broker.
+   * @param since from when on to read the log, in seconds since 1970.
+   */
+  async function untilStarted(since = 0): Promise<void> {
+    const stream = (await container.logs({ stdout: true, stderr: true, follow: true, since })) as Readable
+    const tooLate = new Error(`the broker has not logged "${readyText}" within ${seconds(startTimeoutMs)}`)
+    const timer = setTimeout(() => stream.destroy(tooLate), startTimeoutMs)
+    stream.once('close', () => clearTimeout(timer))
+    let text = ''
+    for await (const chunk of stream) {
+      text = text.slice(-2000) + chunk
+      if (text.includes(readyText)) return
+    }
+    // The log ends just before the engine knows the exit status.
+    await container.wait()
+    throw new Error(`the broker has exited during its start\n${endOfLog(await log())}`)
+  }
+
   return {
     log,
+    untilStarted,
+    async exitStatus() {
+      const { Status, ExitCode } = (await container.inspect()).State
+      return Status === 'exited' ? ExitCode : undefined
+    },
     stop: () => container.stop({ t: 120 }),
     // The broker is paused with SIGSTOP, because `docker pause` can fail while a process of the container is busy.
     pause: () => container.kill({ signal: 'SIGSTOP' }),
@@ -120,15 +156,7 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
     },
     async start() {
       await container.start()
-      const since = Date.parse((await container.inspect()).State.StartedAt) / 1000
-      // Wait for the broker to log its start. Stream the log, because polling it would take CPU time from the broker.
-      const stream = await container.logs({ stdout: true, stderr: true, follow: true, since })
-      let text = ''
-      for await (const chunk of stream) {
-        text = text.slice(-2000) + chunk
-        if (text.includes(readyText)) return
-      }
-      throw new Error(`The broker exited while it restarted:\n${text}`)
+      await untilStarted(Date.parse((await container.inspect()).State.StartedAt) / 1000)
     },
   }
 }

@@ -1,7 +1,9 @@
-import { askUntil } from '../broker-view'
+import { ask } from '../broker-view'
 import { hasPackageManager, howToGet } from '../packages'
-import { say, withProgress } from '../wait'
+import { say, Unrecoverable, until, withProgress } from '../wait'
 import { startProcessKafka } from './process'
+import { isSecured } from './properties'
+import { endOfLog, exitOf } from './startup'
 import { type Image, type KafkaOptions, KafkaUnavailable, NoBroker, type RunningKafka } from './types'
 
 export type { KafkaAddress, KafkaNode, KafkaOptions, RunningKafka } from './types'
@@ -18,8 +20,9 @@ const kafkaImage: Image = {
 }
 
 /**
- * Starts a Kafka cluster: in containers if this process can reach those, else as processes. STICKY_TEST_BROKER
- * overrides that choice, and KAFKA_IMAGE the image.
+ * Starts a Kafka cluster: in containers if those work, else as processes. STICKY_TEST_BROKER overrides that choice, and
+ * KAFKA_IMAGE the image. Until the brokers have answered their first request, any failure means that their kind cannot
+ * run here. After that, a failure is an ordinary error.
  *
  * @throws NoBroker if neither kind can run, and KafkaUnavailable if the kind that was asked for cannot.
  */
@@ -28,11 +31,23 @@ export async function startKafka(options: KafkaOptions = {}): Promise<RunningKaf
   const { network, whyNoContainer } = kafka
   const where = network ? `containers of ${network.image}` : `processes of this machine: ${whyNoContainer?.message}`
   if (options.announce) console.log(`Kafka in ${where}`)
-  // The first request makes a new cluster create __consumer_offsets. If a consumer sent it, that would take so long on
-  // a busy machine that stock kafkajs runs out of retries. With TLS or SASL, this function lacks the credentials.
-  if (!options.properties?.['listener.security.protocol.map'])
-    await askUntil(kafka, 'that groups have a coordinator', admin => admin.describeGroups(['nobody']))
+  if (!isSecured(options)) await untilGroupsHaveCoordinator(kafka)
   return kafka
+}
+
+/**
+ * The first request about a group makes a new cluster create __consumer_offsets. If a consumer sent it, that would take
+ * so long on a busy machine that stock kafkajs runs out of retries.
+ */
+async function untilGroupsHaveCoordinator(kafka: RunningKafka): Promise<void> {
+  const hasCoordinator = async () => {
+    for (const node of kafka.nodes) {
+      const exit = await exitOf(node)
+      if (exit) throw new Unrecoverable(`${exit}\n${endOfLog(await node.log())}`)
+    }
+    return ask(kafka, admin => admin.describeGroups(['nobody']))
+  }
+  await until('that groups have a coordinator', hasCoordinator, { everyMs: 250 })
 }
 
 async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka> {
@@ -44,8 +59,8 @@ async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka>
   let whyNoContainer = new KafkaUnavailable(demand, 'unset STICKY_TEST_BROKER')
   try {
     if (wanted !== 'process') return await inContainers(options)
-  } catch (error) {
-    if (!(error instanceof KafkaUnavailable)) throw error
+  } catch (failure) {
+    const error = asUnavailable(failure, 'set KAFKA_IMAGE to an image of Kafka that runs on this machine')
     if (wanted) throw new KafkaUnavailable(`${demand}, but ${error.message}`)
     whyNoContainer = error
   }
@@ -53,14 +68,18 @@ async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka>
   try {
     await options.installJava?.()
     return { ...(await withProgress('starting Kafka', startProcessKafka(options))), whyNoContainer }
-  } catch (error) {
-    if (!(error instanceof KafkaUnavailable)) throw error
+  } catch (failure) {
+    const error = asUnavailable(failure, "mend what the broker's log shows, or put another JDK first on PATH")
     if (!wanted) throw new NoBroker(whyNoContainer, error, howToGetBroker(whyNoContainer, error))
     throw new KafkaUnavailable(
       `${demand}, but ${error.message}\n  To get a broker, ${error.remedy ?? howToGet('Java')}`,
     )
   }
 }
+
+/** Without a `remedy`, the user would be told to install a tool that is there already. */
+const asUnavailable = (failure: unknown, remedy: string) =>
+  failure instanceof KafkaUnavailable ? failure : new KafkaUnavailable((failure as Error).message.trim(), remedy)
 
 /** Names at most one command, and that one last: the one for Java if a package manager can help, else Docker's. */
 function howToGetBroker(docker: KafkaUnavailable, java: KafkaUnavailable): string {

@@ -26,7 +26,7 @@ export async function isFree(port: number): Promise<boolean> {
   return true
 }
 
-async function accepts(host: string, port: number): Promise<boolean> {
+export async function accepts(host: string, port: number): Promise<boolean> {
   const socket = connect(port, host)
   // A firewall may drop the attempt instead of refusing it.
   const connected = once(socket, 'connect', { signal: AbortSignal.timeout(1000) })

@@ -3,11 +3,12 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { run } from '../cache'
-import { Unrecoverable, until } from '../wait'
+import { say, Unrecoverable, until } from '../wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../watchdog'
 import { brokerHeap, checkJava, fetchJars, shortLivedJvm } from './java'
 import { freePort } from './ports'
-import { commonProperties, kraftProperties } from './properties'
+import { commonProperties, isSecured, kraftProperties } from './properties'
+import { endOfLog, firstAnswer, showingLogOnFailure } from './startup'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
 
 const clusterId = '5L6g3nShT-eMCtK--X86sw'
@@ -15,7 +16,10 @@ const clusterId = '5L6g3nShT-eMCtK--X86sw'
 /** Releases before Kafka 3.3 are run with ZooKeeper, because their KRaft mode was not ready for production. */
 export const needsZooKeeper = (version: string): boolean => version.localeCompare('3.3', 'en', { numeric: true }) < 0
 
-/** @throws KafkaUnavailable if Java or Maven is missing. */
+/**
+ * Resolves when each broker has answered a request. After a failure, no process is left.
+ * @throws KafkaUnavailable if Java or Maven is missing.
+ */
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
   checkJava()
@@ -36,7 +40,7 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
       listeners: `PLAINTEXT://${address}${zooKeeper ? '' : `,CONTROLLER://127.0.0.1:${quorumPort}`}`,
       'log.dirs': join(directory, `node-${id}`),
     })
-    if (!zooKeeper) await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', config])
+    if (!zooKeeper) await formatStorage(jvm, config)
     // A broker counts as started when `readyText` appears in its log. Every release logs its version at the end of its
     // start, so waiting for the requested version also proves that the right jars were loaded.
     const readyText = version ? `Kafka version: ${version}` : 'Kafka Server started'
@@ -44,13 +48,30 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
   }
 
   const nodes = await Promise.all(quorumPorts.map((port, i) => createNode(port, i + 1)))
-  await zooKeeper?.start()
-  await Promise.all(nodes.map(node => node.start()))
   const remove = async () => {
     await Promise.all([zooKeeper, ...nodes].map(server => server?.kill()))
     await rm(directory, { recursive: true, force: true, maxRetries: 5 })
   }
+  const start = (node: KafkaNode) =>
+    showingLogOnFailure(node, async () => {
+      await node.start()
+      if (!isSecured(options)) await firstAnswer(Number(node.address.split(':')[1]))
+    })
+  try {
+    await zooKeeper?.start()
+    await Promise.all(nodes.map(start))
+  } catch (error) {
+    await remove()
+    throw error
+  }
   return { nodes, brokers: nodes.map(node => node.address), remove }
+}
+
+async function formatStorage(jvm: string[], config: string): Promise<void> {
+  await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', config]).catch(error => {
+    say(endOfLog(error.stdout + error.stderr))
+    throw new Error(`the broker cannot format its storage: java has exited with status ${error.code ?? error.signal}`)
+  })
 }
 
 function zooKeeperServer(jvm: string[], directory: string, clientPort: number) {
@@ -73,8 +94,10 @@ function writeProperties(file: string, properties: object): string {
 function javaServer(args: string[], logFile: string, readyText: string): Omit<KafkaNode, 'id' | 'address'> {
   let java: WatchedProcess | undefined
   const log = () => readFile(logFile, 'utf8')
+  const exitStatus = async () => java?.child.exitCode ?? java?.child.signalCode ?? undefined
   return {
     log,
+    exitStatus,
     stop: async () => java?.end('SIGTERM'),
     kill: async () => java?.end('SIGKILL'),
     pause: async () => java?.child.kill('SIGSTOP'),
@@ -84,14 +107,12 @@ function javaServer(args: string[], logFile: string, readyText: string): Omit<Ka
       const oldLength = (await log()).length
       java = spawnWatched('java', args, { stdio: ['ignore', output, output] })
       closeSync(output)
-      const { child } = java
-      child.unref()
+      java.child.unref()
       await until(`"${readyText}" in ${logFile}`, async () => {
+        const hasExited = (await exitStatus()) !== undefined
         const text = (await log()).slice(oldLength)
-        if (child.exitCode === null && child.signalCode === null) return text.includes(readyText)
-        // Include the first error lines: a broker logs so much at shutdown that the log's end rarely shows the cause.
-        const errors = text.split('\n').filter(line => /^\S*Exception|ERROR|FATAL/.test(line))
-        throw new Unrecoverable(['java has exited:', ...errors.slice(0, 5), text.slice(-1000)].join('\n'))
+        if (hasExited) throw new Unrecoverable(`java has exited\n${endOfLog(text)}`)
+        return text.includes(readyText)
       })
     },
   }

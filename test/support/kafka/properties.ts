@@ -29,6 +29,9 @@ export function commonProperties(id: number, { nodes = 1, racks, properties }: K
   }
 }
 
+/** Whether clients need TLS or SASL. Only the test that has asked for those has the credentials. */
+export const isSecured = ({ properties }: KafkaOptions) => Boolean(properties?.['listener.security.protocol.map'])
+
 /** Each thread of a broker wakes up several times a second. Tests need few of them; benchmarks keep the defaults. */
 export const fewThreads = { 'num.io.threads': '2', 'num.network.threads': '1' }
 

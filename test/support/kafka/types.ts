@@ -51,6 +51,8 @@ export interface KafkaNode {
   resume(): Promise<unknown>
   /** Returns the text that the broker has logged so far (its server log, not the records of a topic). */
   log(): Promise<string>
+  /** Returns the exit status or the fatal signal if the node has exited, and otherwise undefined. */
+  exitStatus(): Promise<number | string | undefined>
 }
 
 /** How a broker differs from Apache Kafka in what the tests themselves rely on. */
@@ -83,7 +85,7 @@ export interface RunningKafka extends KafkaAddress {
   remove(): Promise<void>
 }
 
-/** Thrown if this machine lacks what a broker needs, but not if a broker fails. The message is meant for the user. */
+/** Thrown if a broker cannot run here, or fails before its first answer. The message is meant for the user. */
 export class KafkaUnavailable extends Error {
   override readonly name = 'KafkaUnavailable'
 
