@@ -49,3 +49,6 @@ export function matchingScripts(pattern: string, seed = 1): DifferentialTask[] {
   if (names.length === 0) throw new Error(`no script matches ${pattern}`)
   return names.map(script => ({ name: 'scripted differential tests', seed, script }))
 }
+
+/** The signals with which a worker's watchdog ends an endless loop. Neither the kernel nor a user sends these. */
+export const hangSignals = { ours: 'SIGVTALRM', stock: 'SIGALRM' } as const

@@ -4,11 +4,11 @@ import { progress } from '../runtime/clock'
 import type { Entry } from '../runtime/transcript'
 import { firstDifference } from './difference'
 import { execute, transcribe } from './execute'
-import type { Request } from './tasks'
+import { hangSignals, type Request } from './tasks'
 
-// A watchdog thread kills this process when one event has used 10 s of CPU time, a sign of an endless loop. It
-// sends SIGTERM if the event is a stock kafkajs consumer's, otherwise SIGKILL. The signal tells pool.ts who is to
-// blame: stock's hangs do not fail the test. CPU time is used because a busy machine would also hit a wall-clock limit.
+// A watchdog thread kills this process when one event has used 10 s of CPU time, a sign of an endless loop. The
+// signal tells pool.ts who is to blame: the hangs of a stock kafkajs consumer do not fail the test. CPU time is used
+// because a busy machine would also hit a wall-clock limit.
 const watchdog = `
 const { workerData: progress } = require('node:worker_threads')
 const spent = () => process.cpuUsage().user / 1e6
@@ -16,7 +16,7 @@ let [last, since] = [-1, spent()]
 setInterval(() => {
   const events = Atomics.load(progress, 0)
   if (events !== last) [last, since] = [events, spent()]
-  else if (spent() - since > 10) process.kill(process.pid, Atomics.load(progress, 1) ? 'SIGTERM' : 'SIGKILL')
+  else if (spent() - since > 10) process.kill(process.pid, Atomics.load(progress, 1) ? '${hangSignals.stock}' : '${hangSignals.ours}')
 }, 1000)`
 new Worker(watchdog, { eval: true, workerData: progress }).unref()
 
