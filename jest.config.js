@@ -1,6 +1,7 @@
 'use strict'
 
 require('./test/support/environment.cjs').cleanEnvironment()
+const { workerCount } = require('./test/support/workers.cjs')
 
 const swc = { jsc: { target: 'es2022', parser: { syntax: 'typescript' } }, module: { type: 'commonjs' } }
 /** @type {import('jest').Config['transform']} */
@@ -18,6 +19,8 @@ const withoutBroker = '**/lab/{page,presets}.test.ts'
 /** @type {import('jest').Config} */
 module.exports = {
   testSequencer: '<rootDir>/test/support/longest-first.cjs',
+  testResultsProcessor: '<rootDir>/test/support/drop-failure-details.cjs',
+  maxWorkers: workerCount(),
   // Otherwise jest would use Watchman wherever that is installed, and fail if it does not work.
   watchman: false,
   // A worker that has nothing left to do still has to free its heap. When four do so at once on two busy cores, that

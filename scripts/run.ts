@@ -12,6 +12,10 @@ const isOn = (value: string | undefined) => (value ? !['0', 'false'].includes(va
 /** Whether the user wants colours. Import this before `cleanEnvironment()` hides the variables. */
 export const useColour = !process.env.NO_COLOR && (isOn(process.env.FORCE_COLOR) ?? Boolean(process.stdout.isTTY))
 
+/** Whether the command has the flag `--no-NAME`. Without `--` before the flag, npm passes it on only as a variable. */
+export const isTurnedOff = (name: string) =>
+  process.argv.includes(`--no-${name}`) || `npm_config_${name.replaceAll('-', '_')}` in downloadEnvironment()
+
 export interface RunOptions {
   /** The program's whole environment. Default: that of this process. */
   env?: NodeJS.ProcessEnv

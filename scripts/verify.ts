@@ -11,8 +11,9 @@ import { root } from '../test/support/root'
 import { runMain } from '../test/support/run-main'
 import { isKnown, isMissing } from '../test/support/tools'
 import { now, seconds, withProgress } from '../test/support/wait'
+import { workerCount } from '../test/support/workers.cjs'
 import { counting, coverageFolder, jestCoverage, reportCoverage } from './coverage'
-import { type RunOptions, run, tsc, useColour } from './run'
+import { isTurnedOff, type RunOptions, run, tsc, useColour } from './run'
 import { setUpTests, setupOptions } from './setup'
 import { Summary } from './summary'
 
@@ -21,6 +22,7 @@ const options = { ...setupOptions, full: flag, suite: flag, 'no-skips': flag }
 const results = join(root, 'build/verify')
 const tsx = '--require=tsx/cjs'
 const summary = new Summary()
+const workers = (wanted: number) => `--maxWorkers=${workerCount(wanted)}`
 
 async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTests' | 'hasSuite', boolean>) {
   console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
@@ -38,20 +40,20 @@ async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTest
   const simulated = hasSuite ? simulateSuite() : simulate('saved')
   if (hasTests) await checkCode(isFull)
   // The packaging and unit tests share one jest run, so that unit tests use the second core during `npm pack`.
-  await jest(hasTests ? ['packaging', 'unit'] : ['unit'], ['--maxWorkers=2', ...(hasSuite ? jestCoverage : [])])
+  await jest(hasTests ? ['packaging', 'unit'] : ['unit'], [workers(2), ...(hasSuite ? jestCoverage : [])])
   if (isFull) {
     const env = { PATH: await newestNodeAndNpm(), FULL: undefined }
-    await jest(['packaging', 'unit'], ['--maxWorkers=2'], { env, suffix: ' on the newest Node and npm' })
+    await jest(['packaging', 'unit'], [workers(2)], { env, suffix: ' on the newest Node and npm' })
   }
   if (ready) {
     await timed('waiting for the set-up', () => ready.then(() => 0))
-    await jest(['commands'], ['--maxWorkers=2'])
+    await jest(['commands'], [workers(2)])
     // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
     const without = isFull ? [] : ['--testPathIgnorePatterns', '/integration/long/', '/lab/presets.test']
     // Nothing is known of Kafka if its set-up has failed, which has already failed the run.
     const projects = isKnown('Kafka') ? ['integration', 'browser'] : ['browser']
     // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
-    await jest(projects, ['--maxWorkers=4', ...without])
+    await jest(projects, [workers(4), ...without])
     await (await ready)?.remove()
   }
   if (isFull) await tryNightlyCommands()
@@ -68,7 +70,7 @@ function simulate(part: 'saved' | 'fixed' | 'random', env = {}) {
   return step(`${part} simulations`, args, { buffered: true, whenIdle: true, env: { ...process.env, ...env } })
 }
 
-/** Each part uses all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
+/** Each part can use all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
 const simulateSuite = () => simulate('fixed', counting).then(() => simulate('random'))
 
 /** The steps that need neither jest nor a broker. */
@@ -131,7 +133,7 @@ function fail(error: Error): undefined {
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 cleanEnvironment()
 runMain(async args => {
-  const { full, suite, 'no-skips': noSkips } = parseArgs({ args, options }).values
+  const { full, suite } = parseArgs({ args, options }).values
   await verify({ isFull: full, hasTests: full || !suite, hasSuite: full || suite }).catch(fail)
-  return summary.print({ noSkips })
+  return summary.print({ noSkips: isTurnedOff('skips') })
 })

@@ -1,15 +1,12 @@
 // Gets packages of Debian or Ubuntu. A failure is reported but not thrown: the tool then simply stays missing.
 import { cached } from '../../test/support/cache'
 import { hasCommand, isRoot, output } from '../../test/support/system'
-import { runQuietly } from '../run'
+import { isTurnedOff, runQuietly } from '../run'
 
 /** The flag, for `parseArgs`, of every command that can change the system. */
 export const setupOptions = { 'no-system-setup': { type: 'boolean' } } as const
 
-// Without `--` before the flag, npm takes the flag for one of its own, and passes it on as a variable.
-const isTurnedOff = process.argv.includes('--no-system-setup') || 'npm_config_system_setup' in process.env
-
-export const mayChangeSystem = isRoot && hasCommand('apt-get') && !isTurnedOff
+export const mayChangeSystem = isRoot && hasCommand('apt-get') && !isTurnedOff('system-setup')
 
 /** Says what is about to change outside the clone. */
 export function announce(change: string): void {

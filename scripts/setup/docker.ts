@@ -4,10 +4,11 @@ import { delimiter, dirname } from 'node:path'
 import { engine } from '../../test/support/kafka'
 import { type Image, KafkaUnavailable } from '../../test/support/kafka/types'
 import { installNodeRelease, nodeImage } from '../../test/support/node-releases'
-import { output } from '../../test/support/system'
+import { hasCommand, output } from '../../test/support/system'
 import { say } from '../../test/support/wait'
 import { removeNow } from '../../test/support/watchdog'
 import { runQuietly } from '../run'
+import { announce } from './apt'
 
 /** Whether no engine responds, and the user has neither named an engine nor chosen to do without one. */
 export async function lacksEngine(): Promise<boolean> {
@@ -16,8 +17,12 @@ export async function lacksEngine(): Promise<boolean> {
   return !(await docker().catch(() => false))
 }
 
+export const isDockerInstalled = () => ['dockerd', 'docker'].every(hasCommand)
+
 /** Starts Docker for as long as this process runs, or says in one line why Docker cannot start. */
 export async function startEngine(): Promise<void> {
+  if (!isDockerInstalled()) return engine().afterEngineStart(new KafkaUnavailable('apt-get could not install Docker'))
+  announce('start Docker, and stop it at the end')
   try {
     const said = await runQuietly('starting Docker', ['bash', '.ci/engine/start.sh'])
     // The script starts nothing if an engine responds by now, as when only the `docker` command was missing.

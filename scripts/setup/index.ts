@@ -4,10 +4,9 @@ import { startSharedKafka } from '../../test/support/global-setup'
 import { type KafkaOptions, type RunningKafka, startKafka } from '../../test/support/kafka'
 import { NoBroker } from '../../test/support/kafka/types'
 import { aptPackages, type Installable, knownToApt } from '../../test/support/packages'
-import { hasCommand } from '../../test/support/system'
 import { isMissing, javaProblem, lookFor, mavenProblem, type Program, recordAttempt } from '../../test/support/tools'
 import { announce, install, mayChangeSystem, packagesAddedBy, unpack, updatePackageLists } from './apt'
-import { buildStandIn, lacksEngine, startEngine } from './docker'
+import { buildStandIn, isDockerInstalled, lacksEngine, startEngine } from './docker'
 
 export { setupOptions } from './apt'
 
@@ -56,17 +55,14 @@ const servers: { tool: Program; packages(): string[] }[] = [
 async function setUpSystem(programs: Program[], { needsLists }: { needsLists: boolean }): Promise<void> {
   const needsEngine = await lacksEngine()
   const wanted: Installable[] = [...programs]
-  if (needsEngine && !['dockerd', 'docker'].every(hasCommand)) wanted.push('Docker')
+  if (needsEngine && !isDockerInstalled()) wanted.push('Docker')
   if (wanted.length > 0 || needsLists) {
     announce(wanted.length > 0 ? `install ${wanted.join(', ')} with apt-get` : "update apt's package lists")
     await updatePackageLists()
     await install(wanted.flatMap(packagesOf))
     for (const program of programs) lookFor(program)
   }
-  if (needsEngine) {
-    announce('start Docker, and stop it at the end')
-    await startEngine()
-  }
+  if (needsEngine) await startEngine()
 }
 
 function packagesOf(tool: Installable): string[] {

@@ -15,7 +15,7 @@ const emptyFiles = [
   ...['lab/model/a.ts', 'test/packaging/a.ts'],
 ]
 
-function verify(flags: string[], env = {}) {
+function verify(flags: string[], env: NodeJS.ProcessEnv = {}, files = {}) {
   const clone = smallClone({
     ...Object.fromEntries(emptyFiles.map(path => [path, ''])),
     'src/a.test.ts': "test('runs', () => {}); test.skip('is turned off', () => {})",
@@ -23,8 +23,9 @@ function verify(flags: string[], env = {}) {
     'integration/a.test.ts': `beforeAll(() => mustNotRun())
       test.concurrent('consumes', async () => mustNotRun())
       describe('in containers (needs Docker)', () => { test.each([1, 2])('%i', () => mustNotRun()) })`,
+    ...files,
   })
-  const PATH = pathWith()
+  const { PATH = pathWith() } = env
   symlinkSync(process.execPath, join(PATH, 'node'))
   return runScript([asUser(0), 'scripts/verify.ts', ...flags], { PATH, CI: 'true', ...env }, clone)
 }
@@ -53,6 +54,30 @@ test("with the gate's flags, every skipped test fails the run (needs Bash)", asy
   const { status, lines } = await verify(callsOfGate()[0]!.split(' ').slice(3))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 5 failed$/)
   expect(status).toBe(1)
+})
+
+test("--no-skips also counts without npm's `--`", async () => {
+  const { status, lines } = await verify([], { npm_config_skips: '' })
+  expect(lines.at(-1)).toMatch(/^\d+ passed, 5 failed$/)
+  expect(status).toBe(1)
+})
+
+test('the summary names a test that fails with a circular error, such as that of a missing program', async () => {
+  const failing = "test('starts a program', () => { require('node:child_process').execFileSync('missing') })"
+  const { status, lines } = await verify([], {}, { 'src/b.test.ts': failing })
+  expect(lines.slice(-2)).toEqual([
+    'FAILED   packaging and unit: starts a program',
+    expect.stringMatching(/^\d+ passed, 1 failed, 5 skipped$/),
+  ])
+  expect(status).toBe(1)
+})
+
+test('root is told that apt cannot install Docker, and is not sent out of a container', async () => {
+  const { stdout } = await verify([], { PATH: pathWith({ 'apt-get': 'echo E: Failed to fetch >&2; exit 100' }) })
+  expect(stdout).toMatch(
+    /Cannot install docker.io: E: Failed to fetch.*for lack of Docker \(apt-get could not install/s,
+  )
+  expect(stdout).not.toContain('outside a container')
 })
 
 test('verify fails without the broker that STICKY_TEST_BROKER asks for', async () => {

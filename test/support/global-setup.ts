@@ -35,7 +35,8 @@ async function findNodeImage(buildStandIn?: BuildStandIn): Promise<void> {
   try {
     process.env.NODE_IMAGE = await engine().findImage(nodeImage, buildStandIn)
   } catch (error) {
-    recordAttempt('Docker', error as Error)
+    if (!(error instanceof KafkaUnavailable)) throw error
+    recordAttempt('Docker', error)
   }
 }
 
