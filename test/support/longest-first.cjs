@@ -4,7 +4,16 @@
 const Sequencer = require('@jest/test-sequencer').default
 
 /** The slowest integration files, slowest first. Jest starts them first, so its workers finish close together. */
-const longest = ['long/three-brokers', 'java', 'secured', 'containers', 'inspect', 'membership', 'postgres']
+const longest = [
+  'long/three-brokers',
+  'java',
+  'secured',
+  'containers',
+  'group-per-topic',
+  'inspect',
+  'membership',
+  'postgres',
+]
 const rank = (/** @type {{ path: string }} */ { path }) => {
   const i = longest.findIndex(name => path.endsWith(`/integration/${name}.test.ts`))
   return i < 0 ? longest.length : i
