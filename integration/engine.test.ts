@@ -71,7 +71,7 @@ describe('the container engine (needs Docker)', () => {
 
   test.each([
     ['exitsAtRequest', 'the broker has exited with status 1'],
-    ['staysSilent', 'the broker accepts connections at \\S+, but does not answer'],
+    ['staysSilent', 'the broker has started, but does not answer at \\S+'],
   ] as const)('STICKY_TEST_BROKER=container fails with the log of a broker that %s', async (broker, reason) => {
     expect(await failedDemo({ KAFKA_IMAGE: await imageOf(brokenBrokers[broker]) })).toMatch(
       new RegExp(`The broker is broken\\..*\nSTICKY_TEST_BROKER=container, but ${reason}\n$`, 's'),

@@ -7,7 +7,7 @@ import { docker } from './engine'
 import { brokerHeap, shortLivedJvm } from './java'
 import { accepts, freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
-import { endOfLog, firstAnswer, portDelay, showingLogOnFailure } from './startup'
+import { attemptStart, endOfLog, firstAnswer, portDelay } from './startup'
 import { type KafkaNode, type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 
 const readyText = 'Kafka Server started'
@@ -24,7 +24,7 @@ export class Container extends GenericContainer {
   }
 }
 
-/** Resolves when each broker has answered a request. After a failure, no container is left. */
+/** @throws KafkaUnavailable if the engine refuses a container, or if a broker fails before its first answer. */
 export async function startContainerKafka(image: string, options: KafkaOptions): Promise<RunningKafka> {
   const engine = await docker()
   const name = `kafka-${process.pid}-${randomBytes(3).toString('hex')}`
@@ -57,7 +57,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
       .withLabels(labels)
       .withNetworkMode(name)
     const { untilStarted, ...controls } = await controlsOf(`${name}-${host}`)
-    await showingLogOnFailure(controls, async () => {
+    await attemptStart(controls, 'set KAFKA_IMAGE to an image of Kafka that runs on this machine', async () => {
       await container.start().catch(explainRefusal)
       await untilStarted()
       await checkReach(port)
@@ -133,7 +133,7 @@ async function controlsOf(containerName: string) {
     }
     // The log ends just before the engine knows the exit status.
     await container.wait()
-    throw new Error(`the broker has exited during its start\n${endOfLog(await log())}`)
+    throw new Error(`the broker has exited during its start, and ${endOfLog(await log())}`)
   }
 
   return {

@@ -43,7 +43,7 @@ async function untilGroupsHaveCoordinator(kafka: RunningKafka): Promise<void> {
   const hasCoordinator = async () => {
     for (const node of kafka.nodes) {
       const exit = await exitOf(node)
-      if (exit) throw new Unrecoverable(`${exit}\n${endOfLog(await node.log())}`)
+      if (exit) throw new Unrecoverable(`${exit}, and ${endOfLog(await node.log())}`)
     }
     return ask(kafka, admin => admin.describeGroups(['nobody']))
   }
@@ -59,8 +59,8 @@ async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka>
   let whyNoContainer = new KafkaUnavailable(demand, 'unset STICKY_TEST_BROKER')
   try {
     if (wanted !== 'process') return await inContainers(options)
-  } catch (failure) {
-    const error = asUnavailable(failure, 'set KAFKA_IMAGE to an image of Kafka that runs on this machine')
+  } catch (error) {
+    if (!(error instanceof KafkaUnavailable)) throw error
     if (wanted) throw new KafkaUnavailable(`${demand}, but ${error.message}`)
     whyNoContainer = error
   }
@@ -68,18 +68,14 @@ async function startFirstThatWorks(options: KafkaOptions): Promise<RunningKafka>
   try {
     await options.installJava?.()
     return { ...(await withProgress('starting Kafka', startProcessKafka(options))), whyNoContainer }
-  } catch (failure) {
-    const error = asUnavailable(failure, "mend what the broker's log shows, or put another JDK first on PATH")
+  } catch (error) {
+    if (!(error instanceof KafkaUnavailable)) throw error
     if (!wanted) throw new NoBroker(whyNoContainer, error, howToGetBroker(whyNoContainer, error))
     throw new KafkaUnavailable(
       `${demand}, but ${error.message}\n  To get a broker, ${error.remedy ?? howToGet('Java')}`,
     )
   }
 }
-
-/** Without a `remedy`, the user would be told to install a tool that is there already. */
-const asUnavailable = (failure: unknown, remedy: string) =>
-  failure instanceof KafkaUnavailable ? failure : new KafkaUnavailable((failure as Error).message.trim(), remedy)
 
 /** Names at most one command, and that one last: the one for Java if a package manager can help, else Docker's. */
 function howToGetBroker(docker: KafkaUnavailable, java: KafkaUnavailable): string {

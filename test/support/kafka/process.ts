@@ -8,18 +8,16 @@ import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../watchd
 import { brokerHeap, checkJava, fetchJars, shortLivedJvm } from './java'
 import { freePort } from './ports'
 import { commonProperties, isSecured, kraftProperties } from './properties'
-import { endOfLog, firstAnswer, showingLogOnFailure } from './startup'
-import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
+import { attemptStart, endOfLog, firstAnswer } from './startup'
+import { type KafkaNode, type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 
 const clusterId = '5L6g3nShT-eMCtK--X86sw'
+const remedy = "mend what the broker's log shows, or put another JDK first on PATH"
 
 /** Releases before Kafka 3.3 are run with ZooKeeper, because their KRaft mode was not ready for production. */
 export const needsZooKeeper = (version: string): boolean => version.localeCompare('3.3', 'en', { numeric: true }) < 0
 
-/**
- * Resolves when each broker has answered a request. After a failure, no process is left.
- * @throws KafkaUnavailable if Java or Maven is missing.
- */
+/** @throws KafkaUnavailable if Java or Maven is missing, or if a broker fails before its first answer. */
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
   checkJava()
@@ -53,7 +51,7 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
     await rm(directory, { recursive: true, force: true, maxRetries: 5 })
   }
   const start = (node: KafkaNode) =>
-    showingLogOnFailure(node, async () => {
+    attemptStart(node, remedy, async () => {
       await node.start()
       if (!isSecured(options)) await firstAnswer(Number(node.address.split(':')[1]))
     })
@@ -69,8 +67,9 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
 
 async function formatStorage(jvm: string[], config: string): Promise<void> {
   await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', config]).catch(error => {
-    say(endOfLog(error.stdout + error.stderr))
-    throw new Error(`the broker cannot format its storage: java has exited with status ${error.code ?? error.signal}`)
+    const problem = 'the broker cannot format its storage'
+    say(`${problem}, and ${endOfLog(error.stdout + error.stderr)}`)
+    throw new KafkaUnavailable(`${problem} (exit status ${error.code ?? error.signal})`, remedy)
   })
 }
 
@@ -110,8 +109,9 @@ function javaServer(args: string[], logFile: string, readyText: string): Omit<Ka
       java.child.unref()
       await until(`"${readyText}" in ${logFile}`, async () => {
         const hasExited = (await exitStatus()) !== undefined
-        const text = (await log()).slice(oldLength)
-        if (hasExited) throw new Unrecoverable(`java has exited\n${endOfLog(text)}`)
+        // The log is gone if another node has failed, and the cluster has been removed.
+        const text = (await log().catch(() => '')).slice(oldLength)
+        if (hasExited) throw new Unrecoverable(`java has exited, and ${endOfLog(text)}`)
         return text.includes(readyText)
       })
     },
