@@ -31,7 +31,7 @@ test('an endless loop in the package counts as a hang', async () => {
 for (const signal of ['SIGKILL', 'SIGTERM'])
   test(`a worker that gets ${signal} is an error that names --jobs, and no hang`, async () => {
     const { status, output } = await simulateWith(`process.kill(process.pid, '${signal}')`)
-    assert.match(output, new RegExp(`killed by ${signal}.*--jobs`))
+    assert.match(output, new RegExp(`killed by ${signal} in .*seed 1.*--jobs`))
     assert.doesNotMatch(output, /hangs/)
     assert.equal(status, 1)
   })

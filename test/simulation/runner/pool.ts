@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
+import { setImmediate } from 'node:timers/promises'
 import { compile } from '../../support/compile'
-import { hangSignals, type Request, type Result, type Task } from './tasks'
+import { hangSignals, labelOf, type Request, type Result, type Task } from './tasks'
 
 interface PoolOptions extends Omit<Request, 'task'> {
   jobs: number
@@ -29,7 +30,9 @@ export async function runAll(tasks: Task[] | Generator<Task>, { jobs, onResult, 
         worker = fork(compile('test/simulation/runner/worker.ts'), { execArgv })
         workers.push(worker)
       }
-      const result = await request(worker, { task, ...builds }).catch(error => {
+      const result = await request(worker, { task, ...builds }).catch(async error => {
+        // Ctrl-C also ends the workers, and this process may hear of that just before it handles the signal itself.
+        await setImmediate()
         if (!shouldStop()) throw error
       })
       if (result) onResult(task, result)
@@ -43,12 +46,14 @@ export async function runAll(tasks: Task[] | Generator<Task>, { jobs, onResult, 
   })
 }
 
+const advice = 'If memory has run out, give `npm run simulate` fewer --jobs.'
+
 function request(worker: ChildProcess, message: Request) {
   return new Promise<Result>((resolve, reject) => {
     worker.once('message', resolve).once('exit', (code, signal) => {
       if (!signal) return reject(new Error(`a worker has exited with status ${code}`))
       if (signal !== hangSignals.ours && signal !== hangSignals.stock)
-        return reject(new Error(`a worker was killed by ${signal}. If memory has run out, use fewer --jobs`))
+        return reject(new Error(`a worker was killed by ${signal} in ${labelOf(message.task)}. ${advice}`))
       const kind = signal === hangSignals.stock ? 'stock kafkajs: hangs' : 'hangs'
       resolve({ violations: [{ kind, text: 'the event loop is blocked' }], hours: 0, events: 0, records: 0 })
     })

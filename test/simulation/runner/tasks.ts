@@ -35,6 +35,8 @@ export interface Result {
   allowed?: string[]
 }
 
+export const labelOf = (task: Task) => `${'script' in task ? task.script : task.name}, seed ${task.seed}`
+
 /** Whether a kind of violation fails a run. Those of members that run stock kafkajs are only printed. */
 export const isOurs = (kind: string) => !kind.startsWith('stock kafkajs')
 
