@@ -13,12 +13,12 @@ const serve = compile('scripts/kafka.ts')
 const linesOf = (command: string, ...args: string[]): string[] =>
   spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/\S.*/g) ?? []
 
-/** A column of `ps` for a process, or nothing if the process is gone. BusyBox's `ps` cannot select a process. */
-const ps = (column: string, pid: string) =>
-  linesOf('ps', '-A', '-o', 'pid=', '-o', `${column}=`).flatMap(line => line.match(`^${pid} +(.*)`)?.[1] ?? [])
-
-/** Whether the process is still running. A zombie (state Z in `ps`) has exited already, so it counts as not running. */
-const isAlive = (pid: string) => ps('stat', pid).some(state => !state.startsWith('Z'))
+/** The running processes, without zombies (state Z). It uses only options that BusyBox's `ps` has too. */
+const processes = () =>
+  linesOf('ps', '-A', ...['pid', 'ppid', 'stat', 'args'].flatMap(column => ['-o', `${column}=`])).flatMap(line => {
+    const [pid, parent, state, ...args] = line.split(/ +/)
+    return state?.startsWith('Z') ? [] : { pid, parent, commandLine: args.join(' ') }
+  })
 
 async function startServing(STICKY_TEST_BROKER: string) {
   const program = startProgram(serve, { STICKY_TEST_BROKER })
@@ -35,18 +35,18 @@ test.each([
   ['container', 'SIGKILL', 'Docker'],
 ])('nothing is left of a %s Kafka after %s (needs %s)', async (kind, signal) => {
   const { child, end, env } = await startServing(kind!)
-  const children = linesOf('pgrep', '-P', String(child.pid))
+  const children = processes().filter(({ parent }) => parent === String(child.pid))
   // `npm run kafka` starts at least three children: two producers and the clean-up process of test/support/watchdog.ts.
   expect(children.length).toBeGreaterThanOrEqual(3)
-  const commandLines = children.flatMap(pid => ps('args', pid))
-  const directories = commandLines.flatMap(line => line.match(`${tmpdir()}/kafka-\\w+`) ?? [])
+  const directories = children.flatMap(({ commandLine }) => commandLine.match(`${tmpdir()}/kafka-\\w+`) ?? [])
   const filter = ['-q', '--filter', `label=kafkajs-sticky-assignor.owner=${child.pid}`]
   const inEngine = () => [...linesOf('docker', 'ps', '-a', ...filter), ...linesOf('docker', 'network', 'ls', ...filter)]
   const resources = () => (kind === 'process' ? directories.filter(existsSync) : inEngine())
   expect(resources()).toHaveLength(kind === 'process' ? 1 : 2)
 
   await end(signal as NodeJS.Signals)
-  await until('that everything is removed', () => !children.some(isAlive) && resources().length === 0)
+  const isChildLeft = () => processes().some(({ pid }) => children.some(each => each.pid === pid))
+  await until('that everything is removed', () => !isChildLeft() && resources().length === 0)
   await until('that the store is removed', () => !existsSync(env.STORE))
 })
 
