@@ -21,6 +21,15 @@ async function send(topics: string[], text: string): Promise<string[]> {
   return topics.map(topic => `${topic} ${text}`)
 }
 
+/** Whether the group has committed all records of these topics, each of which has one partition. */
+async function isCommitted(groupId: string, topics: string[]): Promise<boolean> {
+  for (const { topic, partitions } of await admin.fetchOffsets({ groupId, topics })) {
+    const { high } = (await admin.fetchTopicOffsets(topic))[0]!
+    if (high !== '0' && high !== partitions[0]!.offset) return false
+  }
+  return true
+}
+
 /** Starts the pods of a group one by one, and returns the owner of each partition. */
 async function startPods(groupId: string, topics: string[], assignor: () => Assignor, handled: string[]) {
   for (const [i, clientId] of pods.entries()) {
@@ -31,6 +40,8 @@ async function startPods(groupId: string, topics: string[], assignor: () => Assi
     await consumer.subscribe({ topics, fromBeginning: true })
     await consumer.run({ eachMessage: async ({ topic, message }) => void handled.push(`${topic} ${message.value}`) })
     await stableOwners(admin, groupId, i + 1, topics)
+    // kafkajs' own consume loop repeats a record whose commit a rebalance interrupts.
+    await until('that the backlog is committed', () => isCommitted(groupId, topics))
   }
   return [...(await stableOwners(admin, groupId, pods.length, topics)).values()]
 }
