@@ -70,7 +70,7 @@ function simulate(part: 'saved' | 'fixed' | 'random', env = {}) {
   return step(`${part} simulations`, args, { buffered: true, whenIdle: true, env: { ...process.env, ...env } })
 }
 
-/** Each part can use all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
+/** The parts run one by one. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
 const simulateSuite = () => simulate('fixed', counting).then(() => simulate('random'))
 
 /** The steps that need neither jest nor a broker. */

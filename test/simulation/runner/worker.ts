@@ -11,12 +11,13 @@ import { hangSignals, type Request } from './tasks'
 // because a busy machine would also hit a wall-clock limit.
 const watchdog = `
 const { workerData: progress } = require('node:worker_threads')
+const { ours, stock } = ${JSON.stringify(hangSignals)}
 const spent = () => process.cpuUsage().user / 1e6
 let [last, since] = [-1, spent()]
 setInterval(() => {
   const events = Atomics.load(progress, 0)
   if (events !== last) [last, since] = [events, spent()]
-  else if (spent() - since > 10) process.kill(process.pid, Atomics.load(progress, 1) ? '${hangSignals.stock}' : '${hangSignals.ours}')
+  else if (spent() - since > 10) process.kill(process.pid, Atomics.load(progress, 1) ? stock : ours)
 }, 1000)`
 new Worker(watchdog, { eval: true, workerData: progress }).unref()
 
