@@ -35,6 +35,12 @@ function failedDemo(changes: NodeJS.ProcessEnv): Promise<string> {
     .then(({ stderr }) => stderr)
 }
 
+/** Runs a demo that has a working image, but first loads this module. */
+function failedDemoAfter(module: string): Promise<string> {
+  const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(module)}"`
+  return failedDemo({ KAFKA_IMAGE: network!.image, NODE_OPTIONS })
+}
+
 describe('the container engine (needs Docker)', () => {
   test('publishes the broker, which has no password, only on 127.0.0.1', async () => {
     const containers = await (await docker()).listContainers({ filters: { network: [network!.name] } })
@@ -51,9 +57,16 @@ describe('the container engine (needs Docker)', () => {
     const elsewhere = `import net from 'node:net'
       const { connect } = net
       net.connect = (to, ...rest) => connect(typeof to === 'number' ? 1 : to, ...rest)`
-    const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(elsewhere)}"`
-    expect(await failedDemo({ KAFKA_IMAGE: network!.image, NODE_OPTIONS })).toMatch(
+    expect(await failedDemoAfter(elsewhere)).toMatch(
       /^STICKY_TEST_BROKER=container, but this process cannot reach the broker's container at \S+\n$/m,
+    )
+  })
+
+  test('counts as missing if the connection to it breaks before there is a container', async () => {
+    const breaking = `import { subscribe } from 'node:diagnostics_channel'
+      subscribe('http.client.request.start', ({ request }) => /networks/.test(request.path) && request.destroy())`
+    expect(await failedDemoAfter(breaking)).toMatch(
+      /^STICKY_TEST_BROKER=container, but the engine cannot create a network: socket hang up\n$/m,
     )
   })
 

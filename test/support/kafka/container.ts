@@ -31,7 +31,9 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   const labels = { 'kafkajs-sticky-assignor.owner': String(process.pid), 'kafkajs-sticky-assignor.run': name }
   const label = `kafkajs-sticky-assignor.run=${name}`
   removeOnExit('label', label)
-  const network = await engine.createNetwork({ Name: name, Labels: labels }).catch(explainRefusal)
+  const network = await engine.createNetwork({ Name: name, Labels: labels }).catch(({ message }) => {
+    throw new KafkaUnavailable(`the engine cannot create a network: ${message.trim()}`, 'use another engine')
+  })
   const hosts = Array.from({ length: options.nodes ?? 1 }, (_, i) => `kafka${i + 1}`)
   const controllers = hosts.map(host => `${host}:9093`)
 
@@ -85,10 +87,10 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   }
 }
 
-/** An error with an HTTP status is the engine's answer. Any other error means that the broker itself has failed. */
-function explainRefusal(error: Error & { statusCode?: number }): never {
-  if (!error.statusCode) throw error
-  throw new KafkaUnavailable(`the engine cannot run a container: ${error.message.trim()}`, 'use another engine')
+/** The cause can be the engine, or the image, for example one that lacks its own entry point. */
+function explainRefusal({ message }: Error): never {
+  const remedy = 'use another engine, or set KAFKA_IMAGE to another image'
+  throw new KafkaUnavailable(`the engine cannot run the container: ${message.trim()}`, remedy)
 }
 
 /** In a dev container with the host's Docker socket, the broker's port is on the host's loopback, not on ours. */
