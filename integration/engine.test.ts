@@ -64,7 +64,9 @@ describe('the container engine (needs Docker)', () => {
 
   test('counts as missing if the connection to it breaks before there is a container', async () => {
     const breaking = `import { subscribe } from 'node:diagnostics_channel'
-      subscribe('http.client.request.start', ({ request }) => /networks/.test(request.path) && request.destroy())`
+      subscribe('http.client.request.start', ({ request }) => {
+        if (request.path.includes('/networks/create')) request.destroy()
+      })`
     expect(await failedDemoAfter(breaking)).toMatch(
       /^STICKY_TEST_BROKER=container, but the engine cannot create a network: socket hang up\n$/m,
     )
