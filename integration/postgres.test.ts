@@ -1,10 +1,31 @@
 /** Runs the recipes of examples/postgres with a real broker and a real database. long/ has the slow faults. */
 import { expect } from '@jest/globals'
 import { CompressionCodecs, CompressionTypes } from 'kafkajs'
-import { BLOCKED, hold, recipes, startWorking, type Testbed, testRecipe } from '../test/support/postgres-recipe'
+import {
+  BLOCKED,
+  CUSTOMERS,
+  cooperativeRecipes,
+  editedCopy,
+  hold,
+  startWorking,
+  type Testbed,
+  testRecipe,
+} from '../test/support/postgres-recipe'
 import { sharedAdmin } from '../test/support/shared-kafka'
 import { linesOf } from '../test/support/shutdown'
 import { removeOnExit } from '../test/support/watchdog'
+import { freezeAndReturn, readsAfterJoin, shortTimeouts } from '../test/support/write-through'
+
+testRecipe(
+  'write-through.js',
+  'a pod that joins leaves the other cache warm, and a freeze loses no update',
+  async bed => {
+    const { first, kept, moved } = await readsAfterJoin(bed, editedCopy(shortTimeouts))
+    expect({ kept, moved }).toEqual({ kept: 0, moved: CUSTOMERS / 2 })
+    await freezeAndReturn(bed, first)
+    await bed.expectEachRecordOnce()
+  },
+)
 
 const changesMembers = (env: Record<string, string>) => async (bed: Testbed) => {
   const first = await startWorking(bed, env)
@@ -31,7 +52,7 @@ testRecipe(
   changesMembers({ KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' }),
 )
 
-for (const recipe of recipes) {
+for (const recipe of cooperativeRecipes) {
   testRecipe(recipe, throughChanges, changesMembers({ MAX_RECORDS: '10' }))
 
   testRecipe(recipe, 'an outage needs no restart, whether it breaks an idle or a busy connection', async bed => {
@@ -59,14 +80,14 @@ for (const recipe of recipes) {
   })
 
   testRecipe(recipe, 'stores any bytes, and exits with 1 after a final crash or without a database', async bed => {
-    const values = [null, Buffer.from([0, 255, 92, 34]), Buffer.alloc(0), Buffer.from('NULL')]
+    const values = [null, Buffer.from([0, 255, 92, 34]), Buffer.alloc(0), Buffer.from('NULL')].map(value => ({ value }))
     await bed.send(values)
     const member = bed.start()
     await bed.expectEachRecordOnce()
     const rows = await bed.database.query(`SELECT value FROM ${bed.table} ORDER BY key`)
-    expect(rows).toEqual(values.map(value => ({ value })))
+    expect(rows).toEqual(values)
 
-    await bed.send(['x'], CompressionTypes.Snappy)
+    await bed.send(1, CompressionTypes.Snappy)
     expect(await bed.exitOf(member)).toBe(1)
     expect(linesOf(member, /Crash.*Snappy compression not implemented/)).not.toEqual([])
 

@@ -1,13 +1,18 @@
 /** The faults of the recipes of examples/postgres that take timeouts, or much data. */
-import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect } from '@jest/globals'
-import { BLOCKED, hold, recipes, startWorking, testRecipe } from '../../test/support/postgres-recipe'
+import {
+  BLOCKED,
+  cooperativeRecipes,
+  editedCopy,
+  hold,
+  recipes,
+  startWorking,
+  testRecipe,
+  waitForReplica,
+} from '../../test/support/postgres-recipe'
 import type { Program } from '../../test/support/program'
 import { startProxies } from '../../test/support/proxy'
-import { root } from '../../test/support/root'
 import { expectStopDuringStart, linesOf, stopsDuringStart } from '../../test/support/shutdown'
-import { temporaryDirectory } from '../../test/support/watchdog'
 
 const writesOf = (member: Program) => linesOf(member, /^wrote/).map(line => Number(line.split(' ')[1]))
 
@@ -28,16 +33,12 @@ testRecipe('own-offsets.js', 'a member frozen in a transaction blocks nobody, an
 })
 
 testRecipe('own-offsets.js', 'a record counts once if its COMMIT times out but succeeds', async bed => {
-  async function waitForReplica(name: string) {
-    await bed.database.query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`)
-    await bed.database.query('SELECT pg_reload_conf()')
-  }
   const member = await startWorking(bed)
-  await waitForReplica('missing')
+  await waitForReplica(bed, 'missing')
   await bed.withTraffic(() => bed.connections("wait_event = 'SyncRep'"))
   // The record's retry waits for the first transaction.
   await bed.connections(BLOCKED)
-  await waitForReplica('')
+  await waitForReplica(bed, '')
   await bed.expectEachRecordOnce()
   await bed.prints(member, /^skipped/)
 })
@@ -52,17 +53,12 @@ testRecipe('own-offsets.js', 'a locked table is logged as a stall of the whole c
   await bed.expectEachRecordOnce()
 })
 
-/** Copies own-offsets.js to a new folder, as a user would, and lets `code` run at the end of its first saveResult(). */
-function withFirstSave(code: string): string {
-  const example = join(root, 'examples/postgres')
-  const folder = temporaryDirectory('own-offsets')
-  symlinkSync(join(example, 'node_modules'), join(folder, 'node_modules'))
-  for (const file of ['own-offsets.js', 'pool.js']) copyFileSync(join(example, file), join(folder, file))
-  const sql = readFileSync(join(example, 'own-offsets-sql.js'), 'utf8')
-  const edited = sql.replace(/^.*INSERT INTO order_log.*$/m, `$&\nif (++saves === 1) ${code}`)
-  writeFileSync(join(folder, 'own-offsets-sql.js'), `let saves = 0\n${edited}`)
-  return folder
-}
+/** Returns a folder whose own-offsets.js runs `code` at the end of its first saveResult(). */
+const withFirstSave = (code: string) =>
+  editedCopy(
+    ['own-offsets-sql.js', /^/, 'let saves = 0\n'],
+    ['own-offsets-sql.js', /^.*INSERT INTO order_log.*$/m, `$&\nif (++saves === 1) ${code}`],
+  )
 
 for (const [what, code, line] of [
   ['catches an SQL error', "await client.query('SELECT 1 / 0').catch(() => {})", /rolled back/],
@@ -151,15 +147,15 @@ testRecipe(
   'writes more values than a statement has parameters, and splits large records up',
   async bed => {
     const member = await startWorking(bed, { MAX_RECORDS: '100000' })
-    await bed.send(Array(40_000).fill('x'))
+    await bed.send(40_000)
     await bed.expectEachRecordOnce()
     // Without a limit in bytes, one write would take most of this backlog.
     expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
-    for (let i = 0; i < 40; i++) await bed.send([Buffer.alloc(900_000)])
+    for (let i = 0; i < 40; i++) await bed.send([{ value: Buffer.alloc(900_000) }])
     const next = bed.start()
     await bed.expectEachRecordOnce()
     expect(Math.max(...writesOf(next))).toBeLessThan(15)
   },
 )
 
-for (const recipe of recipes) testRecipe(recipe, stopsDuringStart, bed => expectStopDuringStart(bed.start))
+for (const recipe of cooperativeRecipes) testRecipe(recipe, stopsDuringStart, bed => expectStopDuringStart(bed.start))

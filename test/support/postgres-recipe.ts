@@ -1,21 +1,51 @@
 /** Runs the recipes of examples/postgres. Each test has its own topic, group and PostgreSQL server. */
 import { randomUUID } from 'node:crypto'
-import { readdirSync } from 'node:fs'
+import { copyFileSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { CompressionTypes } from 'kafkajs'
 import { clientOf, stableOwners } from './broker-view'
 import { startPostgres } from './postgres'
 import { type Program, startProgram } from './program'
+import { root } from './root'
 import { sharedAdmin, sharedKafka } from './shared-kafka'
 import { linesOf } from './shutdown'
 import { createTopics } from './topics'
 import { sleep, until } from './wait'
+import { temporaryDirectory } from './watchdog'
 
-const PARTITIONS = 4
-const tables = { 'buffer.js': 'order_records', 'own-offsets.js': 'order_log' }
-type Recipe = keyof typeof tables
-export const recipes = Object.keys(tables) as Recipe[]
+export const PARTITIONS = 4
+/** Customer `n` has the key `n`, and the partition `n % PARTITIONS`. */
+export const CUSTOMERS = 2 * PARTITIONS
+
+type Value = Buffer | string | null
+
+/** How a recipe stores the records of a test, which are numbered. */
+interface Layout {
+  table: string
+  recordOf(number: number): { key: string; value: Value }
+  /** An SQL expression for the numbers of the records in a row. */
+  numbers: string
+}
+
+const rowForEachRecord = (table: string): Layout => ({
+  table,
+  recordOf: number => ({ key: String(number), value: 'x' }),
+  numbers: "encode(key, 'escape')::int",
+})
+
+const layouts = {
+  'buffer.js': rowForEachRecord('order_records'),
+  'own-offsets.js': rowForEachRecord('order_log'),
+  'write-through.js': {
+    table: 'customer_orders',
+    recordOf: order => ({ key: String(order % CUSTOMERS), value: JSON.stringify({ order }) }),
+    numbers: 'jsonb_array_elements_text(orders)::int',
+  },
+} satisfies Record<string, Layout>
+type Recipe = keyof typeof layouts
+export const recipes = Object.keys(layouts) as Recipe[]
+export const cooperativeRecipes: Recipe[] = ['buffer.js', 'own-offsets.js']
 
 // Once one of the concurrent tests has ended, jest refuses to load modules. kafkajs loads a request at its first use.
 const requests = dirname(require.resolve('kafkajs/src/protocol/requests'))
@@ -34,7 +64,7 @@ export type Testbed = Awaited<ReturnType<typeof startTestbed>>
 async function startTestbed(recipe: Recipe) {
   const topic = `postgres-${randomUUID()}`
   const groupId = topic
-  const table = tables[recipe]
+  const { table, recordOf, numbers } = layouts[recipe]
   const [database] = await Promise.all([startPostgres(), createTopics(sharedAdmin, { [topic]: PARTITIONS })])
   const retry = { retries: 100, initialRetryTime: 100, maxRetryTime: 500 }
   const producer = clientOf(sharedKafka, { retry }).producer({ idempotent: true, maxInFlightRequests: 1 })
@@ -46,9 +76,10 @@ async function startTestbed(recipe: Recipe) {
     until(what, probe, { explain, everyMs: 200 })
   let sent = 0
 
-  /** Sends records to each partition in turn. A record's key is its number. */
-  async function send(values: (Buffer | string | null)[] = Array(20).fill('x'), compression = CompressionTypes.None) {
-    const messages = values.map(value => ({ partition: sent % PARTITIONS, key: String(sent++), value }))
+  /** Sends records to each partition in turn: a number of valid ones, or one for each of the given changes. */
+  async function send(records: number | { key?: Value; value?: Value }[] = 20, compression = CompressionTypes.None) {
+    const changes = typeof records === 'number' ? Array(records).fill({}) : records
+    const messages = changes.map(change => ({ partition: sent % PARTITIONS, ...recordOf(sent++), ...change }))
     await producer.send({ topic, messages, compression })
   }
 
@@ -58,6 +89,21 @@ async function startTestbed(recipe: Recipe) {
     return offsets!.partitions.reduce((sum, { offset }) => sum + Math.max(0, Number(offset)), 0)
   }
 
+  /** Waits until Kafka shows no lag, and compares the database with the records from number `from` on. */
+  async function audit(from = 0) {
+    await wait('that all records are committed', async () => {
+      const lag = sent - (await committed())
+      if (lag !== 0) throw new Error(`the lag is ${lag} of ${sent} records`)
+      return true
+    })
+    const [counts] = await database.query<{ missing: number; extra: number }>(`
+      SELECT count(*) FILTER (WHERE copies IS NULL)::int AS missing,
+        coalesce(sum(copies - (wanted IS NOT NULL)::int), 0)::int AS extra
+      FROM (SELECT ${numbers} AS number, count(*) AS copies FROM ${table} GROUP BY 1) AS stored
+      FULL JOIN generate_series(${from}, ${sent - 1}) AS wanted ON wanted = number`)
+    return counts!
+  }
+
   return {
     topic,
     groupId,
@@ -65,6 +111,7 @@ async function startTestbed(recipe: Recipe) {
     database,
     send,
     committed,
+    audit,
     until: wait,
     settled: (size: number) => stableOwners(sharedAdmin, groupId, size, [topic], explain),
 
@@ -79,7 +126,7 @@ async function startTestbed(recipe: Recipe) {
     async withTraffic<T>(action: () => Promise<T>): Promise<T> {
       let isRunning = true
       const traffic = async () => {
-        while (isRunning) await Promise.all([send(Array(PARTITIONS).fill('x')), sleep(200)])
+        while (isRunning) await Promise.all([send(PARTITIONS), sleep(200)])
       }
       const [result] = await Promise.all([action().finally(() => (isRunning = false)), traffic()])
       return result
@@ -104,17 +151,7 @@ async function startTestbed(recipe: Recipe) {
 
     /** Waits until Kafka shows no lag. The database must then have each record from number `from` on, and only once. */
     async expectEachRecordOnce(from = 0): Promise<void> {
-      await wait('that all records are committed', async () => {
-        const lag = sent - (await committed())
-        if (lag !== 0) throw new Error(`the lag is ${lag} of ${sent} records`)
-        return true
-      })
-      const counts = await database.query(`
-        SELECT count(*) FILTER (WHERE copies IS NULL)::int AS missing,
-          coalesce(sum(copies - (wanted IS NOT NULL)::int), 0)::int AS extra
-        FROM (SELECT encode(key, 'escape')::int AS number, count(*) AS copies FROM ${table} GROUP BY 1) AS stored
-        FULL JOIN generate_series(${from}, ${sent - 1}) AS wanted ON wanted = number`)
-      expect(counts).toEqual([{ missing: 0, extra: 0 }])
+      expect(await audit(from)).toEqual({ missing: 0, extra: 0 })
     },
 
     close: () => Promise.all([...programs.map(each => each.end('SIGKILL')), producer.disconnect(), database.stop()]),
@@ -122,11 +159,34 @@ async function startTestbed(recipe: Recipe) {
 }
 
 /** Starts a member, and waits until it has stored some records. */
-export async function startWorking(bed: Testbed, env?: Record<string, string>): Promise<Program> {
-  const member = bed.start(env)
+export async function startWorking(bed: Testbed, env?: Record<string, string>, folder?: string): Promise<Program> {
+  const member = bed.start(env, folder)
   await bed.send()
   await bed.expectEachRecordOnce()
   return member
+}
+
+export type Edit = [file: string, from: string | RegExp, to: string]
+
+/** Copies the recipes to a new folder and edits them, as a user would. Returns the folder, for `start()`. */
+export function editedCopy(...edits: Edit[]): string {
+  const example = join(root, 'examples/postgres')
+  const folder = temporaryDirectory('recipes')
+  symlinkSync(join(example, 'node_modules'), join(folder, 'node_modules'))
+  for (const file of readdirSync(example))
+    if (file.endsWith('.js')) copyFileSync(join(example, file), join(folder, file))
+  for (const [file, from, to] of edits) {
+    const code = readFileSync(join(folder, file), 'utf8')
+    expect(code).toMatch(from)
+    writeFileSync(join(folder, file), code.replace(from, to))
+  }
+  return folder
+}
+
+/** Makes each commit wait for the replica `name`, after it has been written. An empty name ends that. */
+export async function waitForReplica({ database }: Testbed, name: string): Promise<void> {
+  await database.query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`)
+  await database.query('SELECT pg_reload_conf()')
 }
 
 /** Runs `sql` in a transaction that stays open. Returns a function that rolls the transaction back. */

@@ -66,6 +66,7 @@ export async function startPostgres() {
     connect,
     query,
     start,
+    log: () => log,
     /** Ends the server at once, as in a crash. `start()` then recovers the committed transactions. */
     stop: () => server.end('SIGQUIT'),
   }
