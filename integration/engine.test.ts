@@ -72,6 +72,15 @@ describe('the container engine (needs Docker)', () => {
     )
   })
 
+  test('counts as missing if it ends the log of a container that still runs', async () => {
+    const withoutFollow = `import http from 'node:http'
+      const { request } = http
+      http.request = (to, ...rest) => request({ ...to, path: to.path.replace('follow=true', 'follow=false') }, ...rest)`
+    expect(await failedDemoAfter(withoutFollow)).toMatch(
+      /^STICKY_TEST_BROKER=container, but the container's log has ended, although the container still runs\n$/m,
+    )
+  })
+
   test('gives way to Java if its broker dies at the start, and shows the log (needs Java)', async () => {
     const env = { STICKY_TEST_BROKER: '', KAFKA_IMAGE: await imageOf(brokenBrokers.exitsAtOnce) }
     const { child, output, end } = startProgram([compile('scripts/demo/main.ts'), '--no-system-setup'], env)

@@ -119,6 +119,11 @@ async function controlsOf(containerName: string) {
   const container = (await docker()).getContainer(containerName)
   const log = async () => withoutHeaders(await container.logs({ stdout: true, stderr: true }))
 
+  async function exitStatus() {
+    const { Status, ExitCode } = (await container.inspect()).State
+    return Status === 'exited' ? ExitCode : undefined
+  }
+
   /**
    * Waits for the broker to log its start. Streams the log, because polling would take CPU time from the broker.
    * @param since from when on to read the log, in seconds since 1970.
@@ -134,17 +139,19 @@ async function controlsOf(containerName: string) {
       if (text.includes(readyText)) return
     }
     // The log ends just before the engine knows the exit status.
-    await container.wait()
+    await until('that the container exits', exitStatus, { timeoutMs: 5000 }).catch(() => {
+      throw new KafkaUnavailable(
+        "the container's log has ended, although the container still runs",
+        'use another engine',
+      )
+    })
     throw new Error(`the broker has exited during its start, and ${endOfLog(await log())}`)
   }
 
   return {
     log,
     untilStarted,
-    async exitStatus() {
-      const { Status, ExitCode } = (await container.inspect()).State
-      return Status === 'exited' ? ExitCode : undefined
-    },
+    exitStatus,
     stop: () => container.stop({ t: 120 }),
     // The broker is paused with SIGSTOP, because `docker pause` can fail while a process of the container is busy.
     pause: () => container.kill({ signal: 'SIGSTOP' }),
