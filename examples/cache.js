@@ -10,7 +10,8 @@ const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
 // Stands for a database that all members share: a file for each partition, with a row for each order. A real table
-// would have the primary key (partition, offset). A new topic needs a new folder STORE, as `npm run kafka` prints it.
+// would have the primary key (partition, offset), and ignore a repeated insert.
+// A new topic needs a new folder STORE, as `npm run kafka` prints it.
 const fileOf = partition => join(process.env.STORE ?? tmpdir(), `orders-${partition}.jsonl`)
 const database = {
   insert: (partition, row) => appendFile(fileOf(partition), `${JSON.stringify(row)}\n`),
@@ -100,13 +101,15 @@ async function main() {
     async eachMessage({ partition, message }) {
       const customer = String(message.key)
       const offset = Number(message.offset)
+      // With plansOnly, a record can come after its partition was revoked, or before the load has ended.
+      if (!owned.has(partition)) owned.set(partition, new Orders())
       const orders = owned.get(partition)
+      if (offset > orders.nextOffset) await orders.catchUp(partition)
       if (orders.has(offset)) return console.log(`Offset ${offset} of partition ${partition} is already counted`)
       await database.insert(partition, { offset, customer })
       orders.add({ offset, customer })
-      console.log(
-        `${customer} has ${orders.byCustomer.get(customer)} of the ${orders.count} orders up to offset ${offset}`,
-      )
+      const { byCustomer, count, nextOffset } = orders
+      console.log(`${customer} has ${byCustomer.get(customer)} of the ${count} orders up to offset ${nextOffset - 1}`)
     },
   })
 }

@@ -7,6 +7,7 @@ import {
   hold,
   recipes,
   startWorking,
+  type Testbed,
   testRecipe,
   waitForReplica,
 } from '../../test/support/postgres-recipe'
@@ -16,21 +17,29 @@ import { expectStopDuringStart, linesOf, stopsDuringStart } from '../../test/sup
 
 const writesOf = (member: Program) => linesOf(member, /^wrote/).map(line => Number(line.split(' ')[1]))
 
-testRecipe('own-offsets.js', 'a member frozen in a transaction blocks nobody, and counts nothing twice', async bed => {
-  const frozen = await startWorking(bed)
+const freezesInTransaction = (env: Record<string, string>) => async (bed: Testbed) => {
+  const frozen = await startWorking(bed, env)
   const release = await hold(bed, 'LOCK consumer_offsets')
   await bed.send()
   await bed.connections(BLOCKED)
   frozen.child.kill('SIGSTOP')
   await release()
-  const other = bed.start()
+  const other = bed.start(env)
   await bed.expectEachRecordOnce()
   frozen.child.kill('SIGCONT')
   await bed.settled(2)
   expect(await bed.exitOf(other, 'SIGTERM')).toBe(0)
   await bed.send()
   await bed.expectEachRecordOnce()
-})
+}
+
+const throughFreeze = 'a member frozen in a transaction blocks nobody, and counts nothing twice'
+testRecipe('own-offsets.js', throughFreeze, freezesInTransaction({}))
+testRecipe(
+  'own-offsets.js',
+  `under plansOnly, ${throughFreeze}`,
+  freezesInTransaction({ KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' }),
+)
 
 testRecipe('own-offsets.js', 'a record counts once if its COMMIT times out but succeeds', async bed => {
   const member = await startWorking(bed)

@@ -5,6 +5,7 @@ import type { Violation } from '../../support/checker'
 import type { ConsumerEvent, Payloads } from '../driver/events'
 import { type Assigner, type RunOptions, Service, type ServiceOptions } from '../driver/service'
 import { Simulation, type SimulationOptions } from '../driver/simulation'
+import type { Partition } from '../kafka/cluster'
 import type { BatchOptions } from '../kafka/log'
 import { sleep } from '../runtime/clock'
 import { Host, place } from '../runtime/host'
@@ -154,6 +155,13 @@ export class Testbed extends Simulation {
     this.cluster.kill(this.cluster.broker(1))
     await sleep(ms)
     this.cluster.start(1)
+  }
+
+  /** Moves a partition off its broker. kafkajs then joins from within that broker's fetch, while the others go on. */
+  reassign(partition: Partition) {
+    const next = (partition.leader % this.cluster.brokers.length) + 1
+    partition.replicas.splice(0, partition.replicas.length, next)
+    this.cluster.moveLeader(partition, next)
   }
 
   /** Holds the next response on a connection back for `ms`. */

@@ -1,17 +1,10 @@
 // Runs the text of the README's and examples/' services. A call that they await fails once or is slow once, at each
 // place and in each process, while partitions move away and come back. No record may be lost.
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { compileFunction } from 'node:vm'
-import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
-import type { AssignorOptions } from '../../../../src'
-import { root } from '../../../support/root'
-import type { RunOptions, Service } from '../../driver/service'
+import { launch, read, storedLines, type World } from '../example-process'
 import { fail, range, sleep, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
-const read = (file: string) => readFileSync(join(root, file), 'utf8')
 /** The code block of a page that contains `text`. */
 const block = (page: string, text: string) =>
   [...read(page).matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code]) => code!).find(code => code.includes(text))!
@@ -59,101 +52,6 @@ const examples: Record<string, Example> = {
     awaits: ['createTables', 'write', 'commitOffsets'],
     prints: /^\d (?<offset>\d+) {/,
   },
-}
-
-/** What the processes of one test share. */
-interface World {
-  readonly sim: Testbed
-  readonly files: Map<string, string>
-  readonly output: Set<string>
-  /** Is awaited before each call of a function that an example awaits. */
-  before(process: string, name: string, values: unknown[]): unknown
-  readonly env?: Record<string, string>
-  readonly plansOnly?: boolean
-}
-
-const storedLines = ({ files }: World) => [...files.values()].flatMap(text => text.split('\n'))
-
-/** Runs an example as a process that is started again if its `main()` rejects. Resolves with its SIGTERM handler. */
-async function launch(world: World, name: string, code: string): Promise<() => unknown> {
-  const { sim, files, output, env = {}, plansOnly = false } = world
-  let service!: Service
-  let stop = (): unknown => service.consumer.disconnect()
-  const withFaults = (functions: Record<string, (...values: never[]) => unknown>) =>
-    Object.fromEntries(
-      Object.entries(functions).map(([key, call]) => [
-        key,
-        (...values: never[]) => Promise.resolve(world.before(name, key, values)).then(() => call(...values)),
-      ]),
-    )
-  const withOrder = ({ message, ...rest }: EachMessagePayload) => {
-    const value = Buffer.from(JSON.stringify({ order: `${rest.partition}-${message.offset}` }))
-    return { ...rest, message: { ...message, key: Buffer.from(`customer-${rest.partition}`), value } }
-  }
-  const consumer = () => {
-    const { connect, subscribe, commitOffsets } = service.consumer
-    const run = (options: RunOptions) =>
-      service.run({ ...options, eachMessage: each => options.eachMessage!(withOrder(each)) })
-    return { ...service.consumer, ...withFaults({ connect, subscribe, commitOffsets, run }) }
-  }
-  const cooperativeStickyAssignor = (assignor: AssignorOptions) =>
-    (service = sim.service({ assignor, plansOnly }, ['REBALANCING', 'GROUP_JOIN'])).assignor
-  const append = (path: string, text: string) => files.set(path, (files.get(path) ?? '') + text)
-  const database = { createTables() {}, close() {} }
-  const modules: Record<string, unknown> = {
-    kafkajs: {
-      Kafka: class {
-        consumer = consumer
-      },
-    },
-    'kafkajs-sticky-assignor': { cooperativeStickyAssignor },
-    'node:http': { createServer: () => ({ listen: () => ({ unref() {} }) }) },
-    'node:fs/promises': withFaults({
-      readFile: (path: string, { flag }: { flag?: string }) =>
-        files.get(path) ?? (flag === 'a+' ? '' : Promise.reject(Object.assign(new Error(path), { code: 'ENOENT' }))),
-      appendFile: append,
-    }),
-    // The SQL itself is tested with PostgreSQL, in integration/postgres.test.ts.
-    './buffer-sql': withFaults({
-      ...database,
-      write(records: (KafkaMessage & { partition: number })[]) {
-        for (const { partition, offset, value } of records) append('rows', `${partition} ${offset} ${value}\n`)
-      },
-    }),
-    './own-offsets-sql': withFaults({
-      ...database,
-      loadOffsets: () => [...files.values()].map(row => JSON.parse(row)),
-      // Unlike the SQL, this skips no repeated record, so that a wrong start shows as a wrong count.
-      saveOnce(_groupId: string, { topic, partition, message }: EachMessagePayload) {
-        const key = `${topic}-${partition}`
-        const count = (JSON.parse(files.get(key) ?? '{}').count ?? 0) + 1
-        files.set(key, JSON.stringify({ topic, partition, offset: String(Number(message.offset) + 1), count }))
-        output.add(`${key}@${message.offset} is order ${count}`)
-        return true
-      },
-    }),
-  }
-  const process = {
-    env,
-    exit() {},
-    once(_signal: string, handler: () => unknown) {
-      stop = handler
-      return process
-    },
-  }
-  const console = { log: (...values: unknown[]) => output.add(values.join(' ')), error() {} }
-  const program = compileFunction(code.replace(/^main\(\)$/m, 'return main()'), ['require', 'process', 'console'], {
-    filename: 'example',
-  })
-  const main: Promise<void> = program((id: string) => modules[id] ?? require(id), process, console)
-  return main.then(
-    () => stop,
-    () =>
-      service.consumer
-        .disconnect()
-        .then(() => sleep(1000))
-        .then(() => launch(world, name, code)),
-  )
 }
 
 const losesNothing =

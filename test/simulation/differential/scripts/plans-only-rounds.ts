@@ -30,14 +30,6 @@ function restoreAtGroupJoin(service: Service, restore: (ids: readonly number[]) 
   })
 }
 
-/** Moves a partition off its broker. kafkajs then joins from within that broker's fetch, while the others go on. */
-function reassign(sim: Testbed, id: number): void {
-  const partition = sim.partition(id)
-  const next = (partition.leader % sim.cluster.brokers.length) + 1
-  sim.cluster.moveLeader(partition, next)
-  partition.replicas.splice(0, partition.replicas.length, next)
-}
-
 /** Makes a pod join again, and calls `fault` as its request of the type `api` arrives. */
 function inNextRound({ cluster }: Testbed, pod: Service, api: string, fault: () => unknown): Promise<unknown> {
   cluster.refusals.heartbeat = rebalanceInProgress
@@ -253,7 +245,7 @@ const partitionsAreReassigned =
     await start()
     for (const _ of range(10)) {
       await sleep(10_000 + Math.random() * 1000)
-      for (const id of ids) reassign(sim, id)
+      for (const id of ids) sim.reassign(sim.partition(id))
     }
     await sleep(10_000).then(end)
     // Of two rounds at once, the second can outdate the assignment of the first.
@@ -274,7 +266,7 @@ const fetchesInRounds: Script = async testbed => {
     if (api === 'Fetch' && isInRound) fetches++
   }
   for (const _ of range(5)) {
-    reassign(sim, 0)
+    sim.reassign(sim.partition(0))
     await sleep(4000 + Math.random() * 1000)
   }
   sim.check('fetches', fetches, 0)
