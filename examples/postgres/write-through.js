@@ -10,7 +10,7 @@ const database = require('./write-through-sql')
 const groupId = process.env.GROUP_ID ?? 'write-through'
 const MAX_ATTEMPTS = 10
 
-const cache = new LRUCache({ max: 10_000 })
+const cache = new LRUCache({ max: 10_000 }) // counts rows. If your rows can grow large, use maxSize.
 
 async function addOrder(customer, order) {
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
@@ -28,7 +28,7 @@ async function addOrder(customer, order) {
 
 function parse({ topic, partition, message: { key, value, offset } }) {
   try {
-    if (!key?.length || !isUtf8(key)) throw new Error('its key must name a customer')
+    if (!key?.length || !isUtf8(key) || key.includes(0)) throw new Error("its key must be a customer's name, as text")
     const order = JSON.parse(value)?.order
     if (!Number.isSafeInteger(order)) throw new Error('its value must be like {"order":123}')
     return { customer: String(key), order }

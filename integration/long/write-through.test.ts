@@ -89,6 +89,7 @@ testRecipe(recipe, 'a write that never takes effect is reported, and retried', a
 for (const [what, record, reason] of [
   ['no key', { key: null }, 'its key must'],
   ['a key that is no text', { key: Buffer.from([255]) }, 'its key must'],
+  ["Java's integer as its key", { key: Buffer.from([0, 0, 0, 7]) }, 'its key must'],
   ['no value', { value: null }, 'its value must'],
   ['no JSON', { value: 'x' }, '.*JSON'],
   ['no order', { value: '{}' }, 'its value must'],
