@@ -195,6 +195,12 @@ export class Testbed extends Simulation {
     this.network.processDied(service.process)
     this.recorder.killed(service)
   }
+  /** Removes the group's first member without its knowledge, as when its session has expired. */
+  expelFirst() {
+    const { id } = this.group.all[0]!
+    this.recorder.expelled(id)
+    this.group.leave({ memberId: id, instanceId: null })
+  }
 
   /** Waits until `holds()` returns true. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
   until(holds: () => boolean, limitMs = 60_000): Promise<number> {

@@ -28,6 +28,9 @@ function podsOf(sim: Testbed, file: string, plansOnly = true) {
   }
 }
 
+/** The errors of the crashes after which an example exits. */
+const exitsOf = (sim: Testbed) => sim.emitted('CRASH').flatMap(({ restart, error }) => (restart ? [] : error.message))
+
 type Trouble = (sim: Testbed) => Promise<unknown>
 
 const reassignments: Trouble = async sim => {
@@ -75,8 +78,7 @@ const staysRight =
     await sleep(90_000)
     const lines = pods.lines()
     const counts = lines.flatMap<Record<string, string>>(line => counted.exec(line)?.groups ?? [])
-    const exits = sim.emitted('CRASH').flatMap(({ restart, error }) => (restart ? [] : error.message))
-    sim.check('exits', exits, [])
+    sim.check('exits', exitsOf(sim), [])
     sim.check('lost', sim.sent - lines.filter(line => stored.test(line)).length, 0)
     sim.check(
       'errors of the counts',
@@ -143,9 +145,24 @@ const joins =
     sim.expect({ committed: [2, 2] })
   }
 
+const joinExitsAfterRemoval: Script = async testbed => {
+  const sim = testbed()
+  sim.createTopic('payments', 1)
+  sim.send()
+  podsOf(sim, 'join.js').start()
+  await sleep(20_000)
+  // Just after a heartbeat, the commit is the first request to be refused.
+  await new Promise(resolve => sim.services[0]!.on('HEARTBEAT', resolve))
+  sim.expelFirst()
+  sim.cluster.produce('payments', 0, 1)
+  await sleep(70_000)
+  sim.check('exits', exitsOf(sim), ['The coordinator is not aware of this member'])
+}
+
 const scripts: Scripts = {
   'cache.js does not load a revoked partition anew for each record': loadsOnceAfterRevocation,
   'join.js misses a pair in a reassignment': joins(true, ['0-1']),
+  'join.js exits when its commit is refused after a lost session': joinExitsAfterRemoval,
   'join.js misses no pair in a reassignment while the switch is off': joins(false, ['0-0', '0-1']),
 }
 for (const example of examples)

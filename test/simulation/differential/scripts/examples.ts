@@ -142,12 +142,6 @@ const buffers =
     sim.check('largestWrite', largestWrite, MAX_RECORDS)
   }
 
-function expelFirst(sim: Testbed) {
-  const { id } = sim.group.all[0]!
-  sim.recorder.expelled(id)
-  sim.group.leave({ memberId: id, instanceId: null })
-}
-
 const troubles: Record<string, Trouble> = {
   async 'its database fails until the consumer has crashed'(sim, setWrite) {
     setWrite(() => Promise.reject(new TypeError('fetch failed')))
@@ -157,13 +151,13 @@ const troubles: Record<string, Trouble> = {
   async 'its membership is lost while its database fails'(sim, setWrite) {
     setWrite(faults.fails)
     await sleep(3000)
-    expelFirst(sim)
+    sim.expelFirst()
     await sleep(20_000)
   },
   async 'its membership is lost during a write of 40 s'(sim, setWrite) {
     setWrite(faults['takes 40 s'])
     await sleep(10_000)
-    expelFirst(sim)
+    sim.expelFirst()
     await sleep(20_000)
   },
 }
