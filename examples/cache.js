@@ -104,6 +104,7 @@ async function main() {
       // With plansOnly, a record can come after its partition was revoked, or before the load has ended.
       if (!owned.has(partition)) owned.set(partition, new Orders())
       const orders = owned.get(partition)
+      // A gap can mean that the cache is behind. The gaps of transactions and compaction also cost a query each.
       if (offset > orders.nextOffset) await orders.catchUp(partition)
       if (orders.has(offset)) return console.log(`Offset ${offset} of partition ${partition} is already counted`)
       await database.insert(partition, { offset, customer })
