@@ -65,7 +65,8 @@ testRecipe(recipe, 'an order counts once if its write times out but succeeds', a
 
 testRecipe(recipe, 'an order counts once if it comes again after newer ones', async bed => {
   expect(await bed.exitOf(await startWorking(bed), 'SIGINT')).toBe(0)
-  await sharedAdmin.resetOffsets({ groupId: bed.groupId, topic: bed.topic, earliest: true })
+  await sharedAdmin.deleteGroups([bed.groupId])
+  expect(await bed.committed()).toBe(0)
   await startWorking(bed)
 })
 
