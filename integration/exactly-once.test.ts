@@ -17,7 +17,7 @@ function findKey(holds: (key: string) => boolean) {
   return key
 }
 
-test('each invoice is in the partition that a plain kafkajs producer chooses for its key', async () => {
+test('each invoice is in the partition that a stock kafkajs producer chooses for its key', async () => {
   service = await startInvoicing(sharedKafka, 'keyed')
   await service.order(undefined, { count: 50, keyOf: order => `customer-${order % 20}` })
   service.start()

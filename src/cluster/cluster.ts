@@ -143,7 +143,7 @@ export class Cluster {
   }
 
   /**
-   * Sends a request that plain kafkajs does not need. A broker or proxy may ignore such a request, or close the
+   * Sends a request that stock kafkajs does not need. A broker or proxy may ignore such a request, or close the
    * connection, and that must not delay other requests. So if there is no response after `limitMs`, the connection is
    * closed, and the request is sent once more on a new connection.
    *

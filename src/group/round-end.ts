@@ -34,7 +34,7 @@ export function acceptPlan(
 /** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */
 export function readAssignment({ subscription, reporter }: Pick<Group, 'subscription' | 'reporter'>, bytes: Buffer) {
   const { partitions: received, extension = noAssignmentExtension, problem } = decodeAssignment(bytes)
-  // Zero bytes need no warning: a plain kafkajs leader sends them to a member that gets no partitions.
+  // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
   if (problem && problem.reason !== 'empty')
     reporter.warnOnce(
       'assignment-unreadable',

@@ -101,7 +101,7 @@ export class Subscription {
   }
 
   /**
-   * The protocols for JoinGroup: the configured assignors, followed by kafkajs' default protocol, so that plain kafkajs
+   * The protocols for JoinGroup: the configured assignors, followed by kafkajs' default protocol, so that stock kafkajs
    * members can join the group too.
    *
    * @param isStaticStart true for a static member's first JoinGroup, which then leaves the field `generationId` empty.

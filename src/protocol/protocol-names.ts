@@ -1,6 +1,6 @@
 /**
  * The protocol name of kafkajs' own assigner. A group uses this protocol while its members share no other, as when one
- * of them runs plain kafkajs.
+ * of them runs stock kafkajs.
  */
 export const stockName = 'RoundRobinAssigner'
 

@@ -20,7 +20,7 @@ export interface FieldsFirstLogger {
 export type LogLine = LogFields & { readonly event: string; readonly message: string }
 
 /** Why a group uses kafkajs' own protocol. */
-const stockCause = 'a member runs plain kafkajs or a different assignor'
+const stockCause = 'a member runs stock kafkajs or a different assignor'
 
 /** Builds the log line `rebalance`, which the leader writes after a round that moves partitions or ends a rebalance. */
 export function rebalanceLine(
@@ -36,7 +36,7 @@ export function rebalanceLine(
   const causes = [joined && `${joined} joined`, left && `${left} left`, handedOver && `${handedOver} handed over`]
   const cause = causes.filter(Boolean).join(', ') || finished.reason
   const group = { event: 'rebalance', generation, strategy, members, partitions }
-  // Members that run plain kafkajs do not report their previous partitions, so moves cannot be counted.
+  // Members that run stock kafkajs do not report their previous partitions, so moves cannot be counted.
   if (strategy === stockName) {
     const message = `${cause}: all partitions were paused and reassigned, because ${stockCause}`
     return { ...group, ...unlessEmpty({ joined, left }), message }

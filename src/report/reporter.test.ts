@@ -126,7 +126,7 @@ test('moves are not counted while a member runs stock kafkajs', () => {
   expect(eventsOf(group)).toContain('migration-complete')
 })
 
-test('a deploy of another assignor is not blamed on plain kafkajs alone', () => {
+test('a deploy of another assignor is not blamed on stock kafkajs alone', () => {
   const group = new ReportedGroup('roundrobin')
   // While old and new pods have different assignors, kafkajs' protocol is the only one that all of them offer.
   group.round([a, b], topics, { protocol: stockName })

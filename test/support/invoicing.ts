@@ -17,7 +17,7 @@ import { until } from './wait'
 
 export const invoicePartitions = 3
 
-/** The partition in which a plain kafkajs producer puts `key`, if the topic has `count` partitions. */
+/** The partition in which a stock kafkajs producer puts `key`, if the topic has `count` partitions. */
 export function partitionOf(key: string, count = invoicePartitions): number {
   const partitionMetadata = Array.from({ length: count }, (_, partitionId) => ({ partitionId }) as PartitionMetadata)
   return Partitioners.DefaultPartitioner()({ topic: '', partitionMetadata, message: { key, value: null } })
@@ -114,7 +114,7 @@ export async function startInvoicing(
     await send(invoices, [...partitions.keys()], () => [{ value: '{}' }])
     const invoiced: Invoice[] = []
     let ends = 0
-    // Plain kafkajs would deliver some aborted records, because the transactions of several producers overlap.
+    // Stock kafkajs would deliver some aborted records, because the transactions of several producers overlap.
     const partitionAssigners = [cooperativeStickyAssignor()]
     const reader = client.consumer({ groupId: `${name}_reader`, partitionAssigners, maxWaitTimeInMs: 200 })
     try {

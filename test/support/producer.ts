@@ -1,6 +1,6 @@
 /**
  * Produces records at a steady rate to every partition in turn, and notes each acknowledged record, so that a test can
- * check later that all were handled. The producer is idempotent and sends one request at a time, because a plain
+ * check later that all were handled. The producer is idempotent and sends one request at a time, because a stock
  * kafkajs producer writes records twice when a broker dies.
  */
 import type { Producer } from 'kafkajs'

@@ -14,7 +14,7 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
     eachMessage: runner.eachMessage ? payload => runner.eachMessage!(payload) : undefined,
     eachBatch: runner.eachBatch ? payload => runner.eachBatch!(payload) : undefined,
     events,
-    // If `run()` got neither `eachMessage` nor `eachBatch`, plain kafkajs joins the group and commits seeks, but
+    // If `run()` got neither `eachMessage` nor `eachBatch`, stock kafkajs joins the group and commits seeks, but
     // consumes nothing. Treating all partitions as paused has the same effect.
     isPaused: ({ topic, id }) =>
       !(runner.eachMessage || runner.eachBatch) || group.subscriptionState.isPaused(topic, id),

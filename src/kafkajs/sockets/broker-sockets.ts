@@ -118,7 +118,7 @@ export class BrokerSockets {
   }
 
   /**
-   * Closes the spare socket that is kept for borrowers. As in plain kafkajs, `stop()` alone leaves that socket open for
+   * Closes the spare socket that is kept for borrowers. As in stock kafkajs, `stop()` alone leaves that socket open for
    * the next `run()`.
    */
   disconnect(): void {

@@ -45,7 +45,7 @@ export function connectionsOf(
 /**
  * A connection has its own socket, and opens a new socket when the old one is closed, stale or expired. **If the new
  * socket cannot be opened, a request borrows the open socket of another connection to the same broker.** So a consumer
- * keeps working after a password is rotated or a connection quota is reached, as it does with plain kafkajs, which
+ * keeps working after a password is rotated or a connection quota is reached, as it does with stock kafkajs, which
  * keeps its sockets open.
  */
 class BrokerConnection implements Connection {

@@ -33,7 +33,7 @@ export function adapt(protocol: ProtocolRequest): ProtocolRequest {
 }
 
 /**
- * Sets `error` on each partition of the response that has an error code. To get the same error object as plain kafkajs,
+ * Sets `error` on each partition of the response that has an error code. To get the same error object as stock kafkajs,
  * it calls kafkajs' `parse` on a response with only that partition, and catches what `parse` throws.
  */
 async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['response']): Promise<unknown> {

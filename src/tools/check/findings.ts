@@ -3,11 +3,11 @@ import { maxOf } from '../../lists'
 /** The features that `check` tries, each with the consequence for an application if the feature does not work. */
 export const features = {
   'sticky assignment': 'a rebalance moves more partitions than it has to',
-  'cooperative rebalance': 'all partitions pause in a rebalance, as in plain kafkajs',
+  'cooperative rebalance': 'all partitions pause in a rebalance, as in stock kafkajs',
   'hand-over': 'a deploy moves each partition about twice, and onWarmUp cannot prepare it',
   'static membership': 'groupInstanceId does not spare a deploy its rebalances',
-  'removal of a crashed member': 'partitions wait for sessionTimeout after a crash, as in plain kafkajs',
-  'detection of truncated logs': 'an unclean leader election can hide new records, as in plain kafkajs',
+  'removal of a crashed member': 'partitions wait for sessionTimeout after a crash, as in stock kafkajs',
+  'detection of truncated logs': 'an unclean leader election can hide new records, as in stock kafkajs',
 } as const
 
 export type Feature = keyof typeof features

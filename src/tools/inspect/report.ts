@@ -122,7 +122,7 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
 function notesOn({ state, protocol, members }: LiveGroup): string[] {
   if (state !== 'Stable' && members.length > 0)
     return [`the group is rebalancing (${state}); brokers return assignments only for a stable group`]
-  // An assignment of zero bytes is normal: a plain kafkajs leader sends it to a member without partitions.
+  // An assignment of zero bytes is normal: a stock kafkajs leader sends it to a member without partitions.
   const notes = members.flatMap(({ memberId, assignment: { problem } }) =>
     problem && problem.reason !== 'empty'
       ? `the assignment of ${memberId} cannot be read: ${describeProblem(problem)}`

@@ -21,7 +21,7 @@ const atEveryMoment = (options: { stepMs: number; slowBrokersMs?: number; outage
       const outage = outageMs && sim.outage(outageMs)
       const service = sim.service({ client, assignor: { version } })
       let ended = 0
-      // The start may reject, as it can in plain kafkajs.
+      // The start may reject, as it can in stock kafkajs.
       void service
         .start()
         .catch(() => {})
