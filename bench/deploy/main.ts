@@ -12,7 +12,7 @@ import { comparisonOptions, otherClientsOptions } from '../live/compare'
 import { medianAndRange, origin, select, table, whole } from '../live/page'
 import { howToInstall, isInstalled, startControlPlane } from './control-plane'
 import { Deployment, type Rollout } from './deployment'
-import { allSides, brokerProperties, kafkajsSides, type Side } from './sides'
+import { brokerProperties, installSides, kafkajsSides, type Side } from './sides'
 
 const pods = 8
 const partitions = 72
@@ -68,8 +68,12 @@ async function main(argv: string[]): Promise<number> {
       runs: { type: 'string' },
       bin: { type: 'string' },
       'state-seconds': { type: 'string', default: '3' },
+      // The pods' `partitionsConsumedConcurrently`. By default, a partition that waits for its state holds up no other.
+      concurrency: { type: 'string', default: String(partitions) },
     },
   })
+  if (!/^[1-9]\d*$/.test(values.concurrency)) throw new Error('--concurrency must be a whole number of at least 1')
+  const run = { partitionsConsumedConcurrently: Number(values.concurrency) }
   if (values.bin) process.env.PATH = resolve(values.bin) + delimiter + process.env.PATH
   if (!isInstalled()) {
     console.error(howToInstall)
@@ -77,7 +81,7 @@ async function main(argv: string[]): Promise<number> {
   }
   const hasOthers = values['other-clients']
   const chosen = select(scenarios, values.only?.split(',') ?? (hasOthers ? ['probe'] : undefined))
-  const sides = hasOthers ? select(await allSides(), values.sides?.split(',')) : select(kafkajsSides())
+  const sides = hasOthers ? await installSides(values.sides?.split(',')) : select(kafkajsSides())
   const [kafka, api] = await Promise.all([
     startKafka({ asProcesses: true, properties: brokerProperties }),
     startControlPlane(),
@@ -89,14 +93,15 @@ async function main(argv: string[]): Promise<number> {
       const runs = Number(values.runs ?? scenario.runs ?? 3)
       const bySide: Figures[][] = []
       for (const [side, { command, config }] of sides) {
-        const pod = { loadMs, withoutWarmUp, handOver: !withoutHandOver, ...config }
+        const pod = { loadMs, run, withoutWarmUp, handOver: !withoutHandOver, ...config }
         const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, pod)
         bySide.push(await measure(new Deployment(api, group, scenario, command), scenario, runs))
       }
       results.push({ title, runs, loadMs, bySide })
     }
   const titles = sides.map(([, { title }]) => title)
-  console.log(hasOthers ? pageOfClients(argv, results, titles) : pageOfPairs(argv, results))
+  const setting = `${pods} pods, ${partitions} partitions, \`partitionsConsumedConcurrently: ${values.concurrency}\``
+  console.log(hasOthers ? pageOfClients(argv, setting, results, titles) : pageOfPairs(argv, setting, results))
   return 0
 }
 
@@ -109,7 +114,7 @@ interface Result {
 }
 
 /** Makes one table, with a row for each scenario. */
-function pageOfPairs(argv: string[], results: Result[]): string {
+function pageOfPairs(argv: string[], setting: string, results: Result[]): string {
   const cells = results.map(({ title, runs, loadMs, bySide }) => {
     const pairs = columns.map(([, key, format]) => {
       const medians = bySide.map(side => median(side, key))
@@ -118,13 +123,13 @@ function pageOfPairs(argv: string[], results: Result[]): string {
     return [title, runs, loadMs ? seconds(loadMs) : '–', whole(median(bySide.at(-1)!, 'least')), ...pairs]
   })
   return `${origin('bench:deploy', argv)}
-${pods} pods, ${partitions} partitions. Each cell reads kafkajs' default / this package, as the median of its runs. No record was lost.
+${setting}. Each cell reads kafkajs' default / this package, as the median of its runs. No record was lost.
 
 ${table(['', 'runs', 'state loads in', 'least possible moves', ...columns.map(([head]) => head)], cells)}`
 }
 
 /** Makes a table for each scenario, with a row for each side. */
-function pageOfClients(argv: string[], results: Result[], sides: string[]): string {
+function pageOfClients(argv: string[], setting: string, results: Result[], sides: string[]): string {
   const tables = results.map(({ title, runs, loadMs, bySide }) => {
     const shown = columns.filter(([, key]) => !Number.isNaN(median(bySide.flat(), key)))
     const cellsOf = (side: Figures[]) =>
@@ -141,7 +146,7 @@ function pageOfClients(argv: string[], results: Result[], sides: string[]): stri
     )
   })
   return `${origin('bench:deploy', argv, versions.node)}
-@confluentinc/kafka-javascript ${versions.confluent}. ${pods} pods, ${partitions} partitions. No record was lost.
+@confluentinc/kafka-javascript ${versions.confluent}. ${setting}. No record was lost.
 
 ${tables.join('\n\n')}`
 }
@@ -160,8 +165,6 @@ const startGroup = (kafka: KafkaAddress, name: string, pod: Side['config'] & { l
     traffic: partitions * 2,
     trafficEveryMs: 500,
     defaultTimeouts: true,
-    // A partition that waits for its state must not hold up the others.
-    run: { partitionsConsumedConcurrently: partitions },
     ...pod,
   })
 

@@ -2,6 +2,7 @@
 import type { MemberConfig } from '../../test/support/member/protocol'
 import { kafkajsMember } from '../../test/support/member-process'
 import { confluentMember, installNode } from '../../test/support/other-clients'
+import { select } from '../live/page'
 
 export interface Side {
   title: string
@@ -37,11 +38,12 @@ const tuned = (properties: Record<string, string>) => ({
   properties: { 'auto.commit.interval.ms': '100', 'fetch.wait.max.ms': '100', ...properties },
 })
 
-/** Installs Confluent's client, and returns the sides of `--other-clients`, which all run on the same Node. */
-export async function allSides(): Promise<Record<string, Side>> {
+/** Returns the named sides of `--other-clients`, or all, and installs what they need. All run on the same Node. */
+export async function installSides(names?: string[]): Promise<[string, Side][]> {
   const { stock, ours } = kafkajsSides(await installNode())
-  const command = await confluentMember()
-  return {
+  const needsConfluent = names?.some(name => name.startsWith('confluent')) ?? true
+  const command = needsConfluent ? await confluentMember() : []
+  const all: Record<string, Side> = {
     stock,
     'ours-plans-only': {
       ...ours,
@@ -59,4 +61,5 @@ export async function allSides(): Promise<Record<string, Side>> {
     'confluent-tuned': { title: 'Confluent, tuned', command, config: tuned({ 'heartbeat.interval.ms': heartbeatMs }) },
     'confluent-848': { title: 'Confluent, tuned, KIP-848', command, config: tuned({ 'group.protocol': 'consumer' }) },
   }
+  return select(all, names)
 }
