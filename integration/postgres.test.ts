@@ -27,6 +27,18 @@ testRecipe(
   },
 )
 
+testRecipe('write-through.js', 'an order that another writer adds to a cached row is not overwritten', async bed => {
+  const pod = bed.start()
+  async function handles(order: number) {
+    await bed.send([{ key: 'ada', value: JSON.stringify({ order }) }])
+    await bed.prints(pod, RegExp(`^saved order ${order} `))
+  }
+  await handles(1)
+  await bed.database.query(`UPDATE ${bed.table} SET orders = '[1,2]'`)
+  await handles(3)
+  expect(await bed.database.query(`SELECT orders FROM ${bed.table}`)).toEqual([{ orders: [1, 2, 3] }])
+})
+
 const changesMembers = (env: Record<string, string>) => async (bed: Testbed) => {
   const first = await startWorking(bed, env)
   await bed.withTraffic(async () => {

@@ -21,7 +21,7 @@ testRecipe(recipe, 'without the cache, the rows of partitions that stay are read
 })
 
 testRecipe(recipe, 'without the condition, a freeze loses updates', async bed => {
-  const folder = editedCopy(shortTimeouts, ['write-through-sql.js', 'version = $4', '($& OR true)'])
+  const folder = editedCopy(shortTimeouts, ['write-through-sql.js', 'xmin = $3', '($& OR true)'])
   const { first } = await readsAfterJoin(bed, folder)
   await freezeAndReturn(bed, first)
   expect((await bed.audit()).missing).toBeGreaterThan(0)
@@ -80,10 +80,12 @@ testRecipe(recipe, 'the cache does not bring deleted rows back', async bed => {
 
 testRecipe(recipe, 'a write that never takes effect is reported, and retried', async bed => {
   const member = await startWorking(bed)
-  await bed.database.query(`CREATE RULE ignore AS ON UPDATE TO ${bed.table} DO INSTEAD NOTHING`)
+  await bed.database.query(`
+    CREATE FUNCTION ignore() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+    CREATE TRIGGER ignore BEFORE UPDATE ON ${bed.table} FOR EACH ROW EXECUTE FUNCTION ignore()`)
   await bed.send()
   await bed.prints(member, /Error when calling eachMessage.*The row of \d has changed/)
-  await bed.database.query(`DROP RULE ignore ON ${bed.table}`)
+  await bed.database.query(`DROP TRIGGER ignore ON ${bed.table}`)
   await bed.expectEachRecordOnce()
 })
 
