@@ -43,7 +43,7 @@ const layouts = {
     numbers: 'jsonb_array_elements_text(orders)::int',
   },
 } satisfies Record<string, Layout>
-type Recipe = keyof typeof layouts
+export type Recipe = keyof typeof layouts
 export const recipes = Object.keys(layouts) as Recipe[]
 export const cooperativeRecipes: Recipe[] = ['buffer.js', 'own-offsets.js']
 
