@@ -8,7 +8,7 @@
  * - There is no fallback for what `socket.ts` calls, because every request needs it: `createBroker`,
  *   `connectionPoolBuilder.build`, a pool's `pool` and `send`, a connection's `connect`, `send` and `isConnected`, and
  *   the requests of `Broker`.
- * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and integration/static.test.ts
+ * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and static.test.ts
  *   fails.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */

@@ -42,7 +42,7 @@ function moduleWith(source: string, extension = 'cjs'): string {
   return path
 }
 
-// jest cannot load ES modules, so integration/check/check.test.ts tries those.
+// jest cannot load ES modules, so the integration test check.test.ts tries those.
 test.each([
   "module.exports = { brokers: ['a:1'], clientId: 'mine' }",
   "exports.default = { brokers: ['a:1'], clientId: 'mine' }",

@@ -1,6 +1,6 @@
 /**
  * Runs on the real file system and kernel, with processes and threads that really die. What needs mounts or a second
- * user is in integration/restarts/file-systems.test.ts.
+ * user is in the integration test file-systems.test.ts.
  */
 import { createHook } from 'node:async_hooks'
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
