@@ -14,6 +14,12 @@ const needing = (/** @type {string[]} */ ...tools) => ({
   testEnvironment: '<rootDir>/test/support/skipping-environment.ts',
   testEnvironmentOptions: { tools },
 })
+const withKafka = {
+  ...needing('Kafka'),
+  roots: ['<rootDir>/integration'],
+  setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
+}
+const beyondVerify = '**/integration/{suite,long}/**/*.test.ts'
 const withoutBroker = '**/lab/{page,presets}.test.ts'
 
 /** @type {import('jest').Config} */
@@ -51,14 +57,19 @@ module.exports = {
     },
     // Tests of the `lab` command's web pages in a real Chromium.
     { ...needing('Chromium'), displayName: 'browser', roots: ['<rootDir>/integration'], testMatch: [withoutBroker] },
-    // Tests with a real Kafka broker, and with consumers in separate processes.
+    // The tests of `verify` with a real Kafka broker, and with consumers in separate processes or containers.
     {
-      ...needing('Kafka'),
+      ...withKafka,
       displayName: 'integration',
-      roots: ['<rootDir>/integration'],
-      testMatch: ['**/*.test.ts', `!${withoutBroker}`],
+      testMatch: ['**/*.test.ts', `!${beyondVerify}`],
       globalSetup: '<rootDir>/test/support/global-setup.ts',
-      setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
+    },
+    // The other tests with a real broker, which may need further tools.
+    {
+      ...withKafka,
+      displayName: 'suite',
+      testMatch: [beyondVerify, `!${withoutBroker}`],
+      globalSetup: '<rootDir>/test/support/suite-setup.ts',
     },
   ],
 }

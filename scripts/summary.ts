@@ -46,9 +46,9 @@ export class Summary {
   }
 
   /** Prints the summary, and returns the exit status. With `noSkips`, each skipped test counts as failed. */
-  print({ noSkips }: { noSkips: boolean }): number {
+  print(command: string, { noSkips }: { noSkips: boolean }): number {
     const { passed, failures, skips } = this
-    console.log(`\n${this.times.join('\n')}\nverify took ${seconds(now() - this.began)}\n`)
+    console.log(`\n${this.times.join('\n')}\n${command} took ${seconds(now() - this.began)}\n`)
     const tools = new Set(skips.flatMap(({ missing }) => missing))
     for (const tool of tools) console.log(`skipped  ${this.describeMissing(tool)}`)
     for (const { name, missing } of skips) if (missing.length === 0) console.log(`skipped  ${name}`)

@@ -1,5 +1,5 @@
-// `npm run verify` sets up what the tests need and runs them. With `--suite`, it runs the simulation's whole suite
-// instead, and measures the coverage. `--full` does both, and adds the long tests that CONTRIBUTING.md lists.
+// `npm run verify` tests the package on a real broker. With `--suite`, it runs the other tests of the gate instead, and
+// measures the coverage. `--full` does both, and adds the long tests. CONTRIBUTING.md says which folder has which.
 // A test whose tool is missing is skipped, and that fails the run only with `--no-skips`.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +14,7 @@ import { now, seconds, withProgress } from '../test/support/wait'
 import { workerCount } from '../test/support/workers.cjs'
 import { counting, coverageFolder, jestCoverage, reportCoverage } from './coverage'
 import { isTurnedOff, type RunOptions, run, tsc, useColour } from './run'
-import { setUpTests, setupOptions } from './setup'
+import { setUpSuite, setUpVerify, setupOptions } from './setup'
 import { Summary } from './summary'
 
 const flag = { type: 'boolean', default: false } as const
@@ -24,11 +24,16 @@ const tsx = '--require=tsx/cjs'
 const summary = new Summary()
 const workers = (wanted: number) => `--maxWorkers=${workerCount(wanted)}`
 
-async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTests' | 'hasSuite', boolean>) {
-  console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
+type Command = 'verify' | 'test:suite' | 'test:full'
+
+async function runTests(command: Command) {
+  console.log(`${command} on node ${process.versions.node}, ${process.platform} ${process.arch}`)
+  const isFull = command === 'test:full'
+  const hasVerify = command !== 'test:suite'
+  const hasSuite = command !== 'verify'
   if (isFull) process.env.FULL = '1'
   // The set-up is not awaited yet, so that the steps that need no tool can run during its downloads.
-  const ready = hasTests ? setUpTests({ isFull }).catch(fail) : undefined
+  const ready = (hasSuite ? setUpSuite({ isFull }) : setUpVerify()).catch(fail)
   rmSync(coverageFolder, { recursive: true, force: true })
   mkdirSync(results, { recursive: true })
   if ((await step('build', [tsx, 'scripts/build.ts', '--force', ...(hasSuite ? ['--maps'] : [])])) !== 0) {
@@ -37,35 +42,36 @@ async function verify({ isFull, hasTests, hasSuite }: Record<'isFull' | 'hasTest
     return
   }
 
-  const simulated = hasSuite ? simulateSuite() : simulate('saved')
-  if (hasTests) await checkCode(isFull)
+  const simulated = hasSuite && simulateSuite()
+  if (hasVerify) await checkCode()
+  if (hasSuite) await testWithoutJest(isFull)
   // The packaging and unit tests share one jest run, so that unit tests use the second core during `npm pack`.
-  await jest(hasTests ? ['packaging', 'unit'] : ['unit'], [workers(2), ...(hasSuite ? jestCoverage : [])])
+  await jest(hasVerify ? ['packaging', 'unit'] : ['unit'], [workers(2), ...(hasSuite ? jestCoverage : [])])
   if (isFull) {
     const env = { PATH: await newestNodeAndNpm(), FULL: undefined }
     await jest(['packaging', 'unit'], [workers(2)], { env, suffix: ' on the newest Node and npm' })
   }
-  if (ready) {
-    await timed('waiting for the set-up', () => ready.then(() => 0))
-    await jest(['commands'], [workers(2)])
-    // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
-    const without = isFull ? [] : ['--testPathIgnorePatterns', '/integration/long/', '/lab/presets.test']
-    // Nothing is known of Kafka if its set-up has failed, which has already failed the run.
-    const projects = isKnown('Kafka') ? ['integration', 'browser'] : ['browser']
-    // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
-    await jest(projects, [workers(4), ...without])
-    await (await ready)?.remove()
-  }
+  await timed('waiting for the set-up', () => ready.then(() => 0))
+  if (hasSuite) await jest(['commands'], [workers(2)])
+  const withBroker = [...(hasVerify ? ['integration'] : []), ...(hasSuite ? ['suite'] : [])]
+  // Nothing is known of Kafka if its set-up has failed, which has already failed the run.
+  const projects = [...(isKnown('Kafka') ? withBroker : []), ...(hasSuite ? ['browser'] : [])]
+  const without = isFull ? [] : ['--testPathIgnorePatterns', '/integration/long/']
+  // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
+  if (projects.length > 0) await jest(projects, [workers(4), ...without])
+  await (await ready)?.remove()
   if (isFull) await tryNightlyCommands()
-  await simulated
-  if (hasSuite) summary.addStep('coverage', await timed('coverage', reportCoverage))
+  if (simulated) {
+    await withProgress('the rest of the simulations', simulated)
+    summary.addStep('coverage', await timed('coverage', reportCoverage))
+  }
 }
 
 /**
  * Runs a part of the simulation's suite at low CPU priority, so that it takes the time in which the other steps wait or
  * use only one core. Being slowed down cannot change its results, because it runs on a virtual clock.
  */
-function simulate(part: 'saved' | 'fixed' | 'random', env = {}) {
+function simulate(part: 'fixed' | 'random', env = {}) {
   const args = [tsx, 'test/simulation/simulate.ts', '--suite', `--part=${part}`]
   return step(`${part} simulations`, args, { buffered: true, whenIdle: true, env: { ...process.env, ...env } })
 }
@@ -73,15 +79,19 @@ function simulate(part: 'saved' | 'fixed' | 'random', env = {}) {
 /** The parts run one by one. Counting for the coverage costs a fifth more CPU time, so the random part does without. */
 const simulateSuite = () => simulate('fixed', counting).then(() => simulate('random'))
 
-/** The steps that need neither jest nor a broker. */
-async function checkCode(isFull: boolean) {
+async function checkCode() {
   await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
   await step('types', [tsc])
   await step('types of the page', [tsc, '-p', 'lab'])
+}
+
+async function testWithoutJest(isFull: boolean) {
   await step('fuzz', [tsx, 'test/fuzz.ts', `--count=${isFull ? 1_000_000 : 50_000}`])
   // These tests replace the global timers, which jest needs for itself.
   const files = readdirSync(join(root, 'test/simulation'), { recursive: true }).map(file => `test/simulation/${file}`)
-  await step('simulated brokers', [tsx, '--test', ...files.filter(file => file.endsWith('.test.ts'))])
+  const tests = files.filter(file => file.endsWith('.test.ts'))
+  // Outside a terminal, the default reporter of Node 20 and 22 prints TAP.
+  await step('simulated brokers', [tsx, '--test', '--test-reporter=spec', ...tests])
 }
 
 /** Runs `mutate` and `chaos` at their smallest size, only to see that these commands work. */
@@ -92,10 +102,11 @@ async function tryNightlyCommands() {
   else await step('chaos', ['--import=tsx', 'integration/chaos.ts', '--minutes=0.1', '--seed=1'])
 }
 
-async function timed(name: string, action: () => Promise<number>) {
+/** A step `inBackground` does not keep saying that it still runs, because nothing is waiting for it. */
+async function timed(name: string, action: () => Promise<number>, inBackground = false) {
   const start = now()
-  console.log(`\n── ${name}`)
-  const status = await withProgress(name, action())
+  console.log(`\n── ${name}${inBackground ? ', in the background' : ''}`)
+  const status = await (inBackground ? action() : withProgress(name, action()))
   console.log(`${name}: ${status === 0 ? 'passed' : 'FAILED'} in ${seconds(now() - start)}`)
   summary.addTime(name, now() - start)
   return status
@@ -103,7 +114,7 @@ async function timed(name: string, action: () => Promise<number>) {
 
 /** Runs a Node program, and counts it as one test. */
 async function step(name: string, args: string[], options?: RunOptions) {
-  const status = await timed(name, () => run(process.execPath, args, options))
+  const status = await timed(name, () => run(process.execPath, args, options), options?.whenIdle)
   summary.addStep(name, status)
   return status
 }
@@ -134,6 +145,10 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 cleanEnvironment()
 runMain(async args => {
   const { full, suite } = parseArgs({ args, options }).values
-  await verify({ isFull: full, hasTests: full || !suite, hasSuite: full || suite }).catch(fail)
-  return summary.print({ noSkips: isTurnedOff('skips') })
+  const command = full ? 'test:full' : suite ? 'test:suite' : 'verify'
+  await runTests(command).catch(fail)
+  const status = summary.print(command, { noSkips: isTurnedOff('skips') })
+  if (command === 'verify')
+    console.log('For the other tests, which take longer and need more tools: npm run test:suite')
+  return status
 })

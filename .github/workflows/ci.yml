@@ -29,7 +29,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: sudo apt-get update # `verify` downloads Prometheus with apt-get, and PostgreSQL if it is missing
+      - run: sudo apt-get update # `test:suite` downloads Prometheus with apt-get, and PostgreSQL if it is missing
       - run: bash .ci/run # `npm run verify`, and then `npm run test:suite`
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}

@@ -35,7 +35,7 @@ jobs:
             run: npx tsx integration/versions/main.ts --only kafka
           - name: other brokers
             # The runner has Go and cargo, which build them.
-            run: npx tsx integration/versions/main.ts --only kfake && npx tsx integration/check/other-brokers.ts
+            run: npx tsx integration/versions/main.ts --only kfake && npx tsx integration/suite/check/other-brokers.ts
           - name: long tests
             run: npm run test:full -- --no-skips
     env:

@@ -6,7 +6,7 @@ import { startKafka } from '../../test/support/kafka'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
 import { until } from '../../test/support/wait'
-import { allWork, checkWith } from '../check/command'
+import { allWork, checkWith } from '../suite/check/command'
 
 test('check ends, and says why, if the broker answers no JoinGroup', async () => {
   await createTopics(sharedAdmin, { 'checked-in-vain': 2 })

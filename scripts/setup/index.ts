@@ -1,9 +1,10 @@
-// Sets up what `demo`, `kafka` and `verify` need besides npm packages. The system changes only if this runs as root
+// Sets up what `demo`, `kafka` and the tests need besides npm packages. The system changes only if this runs as root
 // with apt, and without `--no-system-setup`. Nobody is asked for a password.
 import { startSharedKafka } from '../../test/support/global-setup'
 import { type KafkaOptions, type RunningKafka, startKafka } from '../../test/support/kafka'
 import { NoBroker } from '../../test/support/kafka/types'
 import { aptPackages, type Installable, knownToApt } from '../../test/support/packages'
+import { buildJavaMember } from '../../test/support/suite-setup'
 import { isMissing, javaProblem, lookFor, mavenProblem, type Program, recordAttempt } from '../../test/support/tools'
 import { announce, install, mayChangeSystem, packagesAddedBy, unpack, updatePackageLists } from './apt'
 import { buildStandIn, isDockerInstalled, lacksEngine, startEngine } from './docker'
@@ -24,17 +25,31 @@ async function installJava(): Promise<void> {
 }
 
 /**
- * Gets the tools of `verify`, and starts the broker that its tests share. Returns undefined if no broker can run.
- * Afterwards, tools.ts knows what is still missing.
+ * Starts the broker that the tests of `verify` share, and installs only what that broker and the containers need.
+ * Returns undefined if no broker can run. Afterwards, tools.ts knows what is still missing.
  */
-export async function setUpTests({ isFull }: { isFull: boolean }): Promise<RunningKafka | undefined> {
+export async function setUpVerify(): Promise<RunningKafka | undefined> {
+  if (mayChangeSystem) await setUpSystem([], { needsLists: false })
+  return startSharedKafka({
+    installJava,
+    async buildStandIn(image) {
+      // Kafka's stand-in is made of this machine's Java.
+      if (image.kind === 'kafka') await installJava()
+      await buildStandIn(image)
+    },
+  }).catch(goOnWithoutBroker)
+}
+
+/** Like `setUpVerify`, but also gets the further tools of `test:suite`, or with `isFull` those of `test:full`. */
+export async function setUpSuite({ isFull }: { isFull: boolean }): Promise<RunningKafka | undefined> {
   const programs: Program[] = ['Java', 'OpenSSL']
   if (!process.env.CHROMIUM) programs.push('Chromium')
   if (isFull) programs.push('Compose')
   const missingPrograms = programs.filter(isMissing)
   const missingServers = servers.filter(({ tool }) => isMissing(tool))
   if (mayChangeSystem) await setUpSystem(missingPrograms, { needsLists: missingServers.length > 0 })
-  const kafka = await startSharedKafka(buildStandIn).catch(goOnWithoutBroker)
+  const kafka = await startSharedKafka({ buildStandIn }).catch(goOnWithoutBroker)
+  if (kafka) await buildJavaMember()
   for (const { tool, packages } of missingServers) {
     await unpack(tool.toLowerCase(), packages())
     lookFor(tool)

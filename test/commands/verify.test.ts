@@ -19,10 +19,14 @@ function verify(flags: string[], env: NodeJS.ProcessEnv = {}, files = {}) {
   const clone = smallClone({
     ...Object.fromEntries(emptyFiles.map(path => [path, ''])),
     'src/a.test.ts': "test('runs', () => {}); test.skip('is turned off', () => {})",
+    'scripts/coverage.ts': `export const [coverageFolder, counting, jestCoverage] = ['build/coverage', {}, []]
+      export const reportCoverage = async () => 0`,
     'test/commands/a.test.ts': "test('runs', () => {}); test('signs (needs OpenSSL)', () => mustNotRun())",
     'integration/a.test.ts': `beforeAll(() => mustNotRun())
       test.concurrent('consumes', async () => mustNotRun())
       describe('in containers (needs Docker)', () => { test.each([1, 2])('%i', () => mustNotRun()) })`,
+    'integration/suite/a.test.ts': "test('joins', () => mustNotRun())",
+    'integration/long/a.test.ts': "test('lasts', () => mustNotRun())",
     ...files,
   })
   const { PATH = pathWith() } = env
@@ -40,34 +44,64 @@ test('without a broker, verify passes, and says what each missing tool has cost 
   const result = await verify([])
   expect(result).toMatchObject({ status: 0, stdout: expect.stringContaining('No Kafka can run here') })
   expect(result.lines.slice(-7)).toEqual([
-    expect.stringMatching(/^skipped +1 test for lack of OpenSSL .*To get OpenSSL, \w/),
     expect.stringMatching(/^skipped +3 tests for lack of Kafka .*To get Kafka, \w/),
     expect.stringMatching(/^skipped +2 tests for lack of Docker \(docker is missing\). To get Docker, \w/),
     expect.stringMatching(/^skipped .*is turned off$/),
     expect.stringContaining('counts for both'),
     'No test has used a real broker.',
-    expect.stringMatching(/^\d+ passed, 0 failed, 5 skipped$/),
+    expect.stringMatching(/^\d+ passed, 0 failed, 4 skipped$/),
+    expect.stringMatching(/npm run test:suite$/),
   ])
+})
+
+test('test:suite runs the tests of its own folders, says which tools they lack, and prints no TAP', async () => {
+  const { status, lines, stdout } = await verify(['--suite'])
+  expect(lines.slice(-5)).toEqual([
+    expect.stringMatching(/^skipped +1 test for lack of OpenSSL .*To get OpenSSL, \w/),
+    expect.stringMatching(/^skipped +1 test for lack of Kafka /),
+    expect.stringMatching(/^skipped .*is turned off$/),
+    'No test has used a real broker.',
+    expect.stringMatching(/^\d+ passed, 0 failed, 3 skipped$/),
+  ])
+  expect(stdout).toContain('simulated brokers: passed')
+  expect(stdout).not.toContain('TAP version')
+  expect(status).toBe(0)
+})
+
+test('as root, verify installs only what a broker and the containers need', async () => {
+  const { stdout, stderr } = await verify([], { PATH: pathWith({ 'apt-get': '', 'apt-cache': 'echo Candidate: 1' }) })
+  expect(stdout.match(/(?<=^apt-get install ).*/gm)).toEqual([
+    'docker.io iptables docker-cli',
+    'default-jdk-headless maven',
+  ])
+  expect(stdout + stderr).not.toMatch(/chromium|prometheus|postgres/i)
+})
+
+test('no test of verify needs another tool than Docker', () => {
+  const needs = projectFiles()
+    .filter(file => /^integration\/(?!suite\/|long\/)/.test(file))
+    .flatMap(file => readFileSync(join(root, file), 'utf8').match(/\(needs .+?\)/g) ?? [])
+  expect(new Set(needs)).toEqual(new Set(['(needs Docker)']))
 })
 
 test("with the gate's flags, every skipped test fails the run (needs Bash)", async () => {
   const { status, lines } = await verify(callsOfGate()[0]!.split(' ').slice(3))
-  expect(lines.at(-1)).toMatch(/^\d+ passed, 5 failed$/)
+  expect(lines.at(-2)).toMatch(/^\d+ passed, 4 failed$/)
   expect(status).toBe(1)
 })
 
 test("--no-skips also counts without npm's `--`", async () => {
   const { status, lines } = await verify([], { npm_config_skips: '' })
-  expect(lines.at(-1)).toMatch(/^\d+ passed, 5 failed$/)
+  expect(lines.at(-2)).toMatch(/^\d+ passed, 4 failed$/)
   expect(status).toBe(1)
 })
 
 test('the summary names a test that fails with a circular error, such as that of a missing program', async () => {
   const failing = "test('starts a program', () => { require('node:child_process').execFileSync('missing') })"
   const { status, lines } = await verify([], {}, { 'src/b.test.ts': failing })
-  expect(lines.slice(-2)).toEqual([
+  expect(lines.slice(-3, -1)).toEqual([
     'FAILED   packaging and unit: starts a program',
-    expect.stringMatching(/^\d+ passed, 1 failed, 5 skipped$/),
+    expect.stringMatching(/^\d+ passed, 1 failed, 4 skipped$/),
   ])
   expect(status).toBe(1)
 })

@@ -1,10 +1,8 @@
-import { javaMember } from './java-member'
-import { engine, type RunningKafka, startKafka } from './kafka'
+import { engine, type KafkaOptions, type RunningKafka, startKafka } from './kafka'
 import { fewThreads } from './kafka/properties'
 import { type BuildStandIn, KafkaUnavailable } from './kafka/types'
 import { nodeImage } from './node-releases'
-import { installExample } from './program'
-import { isKnown, isMissing, recordAttempt } from './tools'
+import { isKnown, recordAttempt } from './tools'
 
 /** KIP-848 groups take their timeouts from the broker. By default, a killed member would take 45 s to expire. */
 const properties = {
@@ -19,15 +17,17 @@ const properties = {
  * Starts the broker that all integration tests share, and tells child processes of it. The broker needs no teardown:
  * watchdog.ts removes it when this process exits.
  */
-export async function startSharedKafka(buildStandIn?: BuildStandIn): Promise<RunningKafka> {
-  const kafka = await startKafka({ properties, announce: true, buildStandIn })
+export async function startSharedKafka(
+  options: Pick<KafkaOptions, 'buildStandIn' | 'installJava'> = {},
+): Promise<RunningKafka> {
+  const kafka = await startKafka({ properties, announce: true, ...options })
   const { brokers, network, whyNoContainer } = kafka
   process.env.STICKY_TEST_SHARED_KAFKA = JSON.stringify({ brokers, network })
   process.env.STICKY_TEST_BROKER = network ? 'container' : 'process'
   if (network) process.env.KAFKA_IMAGE = network.image
   recordAttempt('Kafka')
   recordAttempt('Docker', whyNoContainer)
-  await Promise.all([network && findNodeImage(buildStandIn), isMissing('Java') || buildJavaMember()])
+  if (network) await findNodeImage(options.buildStandIn)
   return kafka
 }
 
@@ -40,15 +40,7 @@ async function findNodeImage(buildStandIn?: BuildStandIn): Promise<void> {
   }
 }
 
-/** Otherwise several test files would fetch the jars at once. After a compiler's error, they try again and fail. */
-const buildJavaMember = () =>
-  javaMember().catch(error => {
-    if (error instanceof KafkaUnavailable) recordAttempt('Java', error)
-  })
-
 /** `verify` has started the broker already, or found that there is none. jest by itself fails without a broker. */
 export default async function globalSetup(): Promise<void> {
   if (!isKnown('Kafka')) await startSharedKafka()
-  // Otherwise several test files would install these packages at once.
-  if (!isMissing('Kafka') && !isMissing('PostgreSQL')) await installExample('postgres')
 }

@@ -3,5 +3,5 @@ import { compileJava, shortLivedJvm } from './kafka/java'
 
 /** Compiles the Java member on first use, and returns the command line that starts it. */
 export async function javaMember(): Promise<string[]> {
-  return ['java', '-Xmx128m', ...shortLivedJvm, ...(await compileJava('integration/java')), 'Member']
+  return ['java', '-Xmx128m', ...shortLivedJvm, ...(await compileJava('integration/suite/java')), 'Member']
 }

@@ -6,13 +6,14 @@ const Sequencer = require('@jest/test-sequencer').default
 /** The slowest integration files, slowest first. Jest starts them first, so its workers finish close together. */
 const longest = [
   'long/three-brokers',
-  'java',
-  'secured',
-  'containers',
-  'group-per-topic',
-  'inspect',
+  'suite/examples',
+  'suite/engine',
+  'suite/group-per-topic',
   'membership',
-  'postgres',
+  'suite/java',
+  'containers',
+  'suite/secured',
+  'suite/postgres',
 ]
 const rank = (/** @type {{ path: string }} */ { path }) => {
   const i = longest.findIndex(name => path.endsWith(`/integration/${name}.test.ts`))

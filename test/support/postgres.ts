@@ -37,7 +37,7 @@ export async function startPostgres() {
   let server: WatchedProcess
   let log = ''
 
-  /** Opens a connection with the example's `pg`, which global-setup.ts has installed. */
+  /** Opens a connection with the example's `pg`, which suite-setup.ts has installed. */
   async function connect() {
     const { Client } = require(join(root, 'examples/postgres/node_modules/pg'))
     const client = new Client({ host, port, user: 'postgres', database: 'postgres', ssl: false }).on('error', () => {})

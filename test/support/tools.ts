@@ -42,13 +42,13 @@ export function findChromium(): string | undefined {
   return (CHROMIUM ? [CHROMIUM] : paths).find(path => !problemWith(path, '123'))
 }
 
-/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else on PATH. */
+/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run test:suite` put them there, else on PATH. */
 const findPrometheus = () =>
   [join(root, '.cache/prometheus/usr/bin/prometheus'), ...onPath('prometheus')]
     .map(dirname)
     .find(folder => ['prometheus', 'promtool'].every(name => !problemWith(join(folder, name), '2.31')))
 
-/** Where `npm run verify` unpacks Debian's packages of PostgreSQL. */
+/** Where `npm run test:suite` unpacks Debian's packages of PostgreSQL. */
 export const unpackedPostgres = join(root, '.cache/postgresql')
 
 /** The environment in which programs find the libraries that were unpacked into `folder`. */
@@ -56,7 +56,7 @@ export const librariesIn = (folder: string) => ({
   LD_LIBRARY_PATH: [`${folder}/lib`, `${folder}/usr/lib`].flatMap(entriesOf).join(delimiter),
 })
 
-/** The folder with `postgres` and `initdb`: in `.cache/` if `npm run verify` put them there, else the system's. */
+/** The folder with `postgres` and `initdb`: in `.cache/` if `npm run test:suite` put them there, else the system's. */
 const findPostgres = () =>
   [unpackedPostgres, '']
     .flatMap(prefix => entriesOf(`${prefix}/usr/lib/postgresql`).map(version => `${version}/bin`))

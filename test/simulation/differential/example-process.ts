@@ -63,7 +63,7 @@ export async function launch(world: World, name: string, code: string): Promise<
         files.get(path) ?? (flag === 'a+' ? '' : Promise.reject(Object.assign(new Error(path), { code: 'ENOENT' }))),
       appendFile: append,
     }),
-    // The SQL itself is tested with PostgreSQL, in integration/postgres.test.ts.
+    // The SQL itself is tested with PostgreSQL, in integration/suite/postgres.test.ts.
     './buffer-sql': withFaults({
       ...database,
       write(records: (KafkaMessage & { partition: number })[]) {

@@ -10,13 +10,13 @@ import { matchingScripts, randomCalls, randomService, seeds, type Task } from '.
 const countingScripts = 'many partitions do not slow down'
 
 /**
- * The `fixed` part of `--suite` is the scripts and the `saved` scenarios. In the `random` part, the first ten scenarios
+ * The `fixed` part of `--suite` is the scripts and the saved scenarios. In the `random` part, the first ten scenarios
  * and differential tests are marked to run `twice`, which checks that a seed always gives the same run.
  */
 export function* suite(first = 1, runs = 400, part?: string): Generator<Task> {
-  if (part !== 'random' && part !== 'saved') yield* matchingScripts(`^(?!${countingScripts})`)
+  if (part !== 'random') yield* matchingScripts(`^(?!${countingScripts})`)
   if (part !== 'random') yield* savedFiles().flatMap(loadScenarios)
-  if (part === 'fixed' || part === 'saved') return
+  if (part === 'fixed') return
   yield* matchingScripts(countingScripts)
   yield* seeds(first, 1.3 * runs).map((seed, i) => ({ ...anyScenario(seed, 8000), twice: i < 10 }))
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))

@@ -1,0 +1,80 @@
+// @ts-nocheck: kafkajs has no types for its internals.
+'use strict'
+/** A `--config` module that makes a real broker look like one with the flaw that the variable FLAW names. */
+const Broker = require('kafkajs/src/broker')
+const apiKeys = require('kafkajs/src/protocol/requests/apiKeys')
+const { createErrorFromCode } = require('kafkajs/src/protocol/error')
+const { decodeSubscription, encodeAssignment, encodeSubscription } = require('../../../dist/protocol')
+
+function tamper(method, change) {
+  const original = Broker.prototype[method]
+  Broker.prototype[method] = async function (request) {
+    return change(() => original.call(this, request), request, this)
+  }
+}
+
+const offer = change =>
+  tamper('apiVersions', async send => {
+    const versions = await send()
+    change(versions)
+    return versions
+  })
+
+const subscribeWith = change =>
+  tamper('joinGroup', (send, { groupProtocols }) => {
+    for (const each of groupProtocols)
+      each.metadata = Buffer.from(encodeSubscription(change(decodeSubscription(each.metadata))))
+    return send()
+  })
+
+const afterSync = action => tamper('syncGroup', send => send().finally(() => setTimeout(action)))
+
+const ofKafka22 = { JoinGroup: 4, SyncGroup: 2, Heartbeat: 2, LeaveGroup: 2 }
+const [illegalGeneration, groupAuthorizationFailed] = [22, 30]
+
+const flaws = {
+  'drops claims': () => subscribeWith(({ topics }) => ({ topics })),
+  'gives a fourth member what others have': () => {
+    const members = new Set()
+    const everything = Buffer.from(
+      encodeAssignment({ partitions: [{ topic: 'checked', partitions: [0, 1, 2, 3, 4, 5] }] }),
+    )
+    tamper('syncGroup', async (send, { memberId }) => {
+      const response = await send()
+      const isFourth = !members.has(memberId) && members.add(memberId).size === 4
+      return isFourth ? { ...response, memberAssignment: everything } : response
+    })
+  },
+  'drops userData': () => subscribeWith(subscription => ({ ...subscription, userData: null })),
+  'ends the generation at each rebalance': () =>
+    tamper('heartbeat', send => send().catch(() => Promise.reject(createErrorFromCode(illegalGeneration)))),
+  'has no instance ids': () =>
+    offer(versions => {
+      for (const [api, maxVersion] of Object.entries(ofKafka22)) versions[apiKeys[api]] = { maxVersion }
+    }),
+  'refuses LeaveGroup for others': () => {
+    // Each kafkajs client has its own logger, which tells whose connection a request is on.
+    const joinedBy = new Map()
+    tamper('syncGroup', (send, { memberId }, { rootLogger }) => joinedBy.set(memberId, rootLogger) && send())
+    tamper('leaveGroup', (send, { memberId }, { rootLogger }) =>
+      joinedBy.get(memberId) === rootLogger ? send() : Promise.reject(createErrorFromCode(groupAuthorizationFailed)),
+    )
+  },
+  'has no leader epochs': () => offer(versions => delete versions[apiKeys.OffsetForLeaderEpoch]),
+  'has no DescribeGroups': () => offer(versions => delete versions[apiKeys.DescribeGroups]),
+  'answers no JoinGroup': () => tamper('joinGroup', () => new Promise(() => {})),
+  'throws later': () =>
+    afterSync(() => {
+      throw new Error('hunter2')
+    }),
+  'rejects later': () => afterSync(() => Promise.reject('hunter2')),
+  'shows each Fetch': () =>
+    tamper('fetch', (send, { maxBytes }) => {
+      console.error(`Fetch of ${maxBytes}`)
+      return send()
+    }),
+}
+
+flaws[String(process.env.FLAW)]?.()
+
+module.exports = { brokers: String(process.env.BROKERS).split(',') }

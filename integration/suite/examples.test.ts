@@ -1,0 +1,251 @@
+/** Runs the programs of `examples/` against a real broker, and checks what they print. */
+import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
+
+import { stableOwners } from '../../test/support/broker-view'
+import { run } from '../../test/support/cache'
+import { compile } from '../../test/support/compile'
+import { freePort } from '../../test/support/kafka/ports'
+import {
+  installExample,
+  type Program,
+  parseRecord,
+  startExampleTraffic,
+  startProgram,
+} from '../../test/support/program'
+import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
+import {
+  expectCleanExit,
+  expectFailureAtCrash,
+  expectHandOver,
+  expectStopDuringStart,
+  linesOf,
+  stopsDuringStart,
+  storesOrders,
+} from '../../test/support/shutdown'
+import { createTopics } from '../../test/support/topics'
+import { until } from '../../test/support/wait'
+import { temporaryDirectory } from '../../test/support/watchdog'
+
+const BROKERS = sharedKafka.brokers.join(',')
+const consumers: Program[] = []
+const producers: Program[] = []
+
+beforeAll(async () => {
+  const NODE_OPTIONS = `--require "${compile('test/support/no-idle-polling.ts')}"`
+  for (const TOPIC of ['orders', 'payments'])
+    producers.push(await startExampleTraffic({ BROKERS, TOPIC, NODE_OPTIONS, PER_SECOND: '12' }))
+})
+afterEach(() => Promise.all(consumers.splice(0).map(program => program.end('SIGKILL'))))
+afterAll(() => Promise.all(producers.map(program => program.end('SIGKILL'))))
+
+function start(file: string, env: Record<string, string> = {}): Program {
+  consumers.push(startProgram(file, { BROKERS, ...env }))
+  return consumers.at(-1)!
+}
+
+const explain = () => consumers.flatMap(({ output }) => output.slice(-10)).join('\n')
+
+const settled = (groupId: string, size: number, topics = ['orders']) =>
+  stableOwners(sharedAdmin, groupId, size, topics, explain)
+
+const prints = ({ output }: Program, text: RegExp) =>
+  until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain })
+
+test('several-consumers.js: both consumers hand their partitions over, and neither waits for the other', async () => {
+  const groups = ['orders', 'payments'].map(topic => ({ topic, groupId: `${topic}-reader` }))
+  const old = start('several-consumers.js', { DEPLOY_ID: '1' })
+  for (const { topic } of groups) await prints(old, RegExp(`^${topic} \\{`))
+  const next = start('several-consumers.js', { DEPLOY_ID: '2' })
+  await until('that both new consumers wait', () => linesOf(next, /hand-over-waiting/).length === 2, { explain })
+  // While the successor is frozen, no hand-over can complete.
+  next.child.kill('SIGSTOP')
+  const exited = old.end('SIGTERM')
+  await until('that both old consumers wait', () => linesOf(old, /hand-over-leaving/).length === 2, { explain })
+  next.child.kill('SIGCONT')
+  expect(await exited).toBe(0)
+  expect(linesOf(old, /hand-over-timeout/)).toEqual([])
+  for (const { groupId } of groups) await prints(next, RegExp(`took over 12 partitions.*${groupId}`))
+})
+
+test('join.js: every order meets its payment through an added member, a kill and a deploy', async () => {
+  const paidIn = ({ output }: Program) => output.flatMap(line => /^order (\d+) is paid/.exec(line)?.[1] ?? [])
+  const paid = () => new Set(consumers.flatMap(paidIn).map(Number))
+  /** Waits for a group of `size`, and then until all orders are paid, up to some new ones in each partition. */
+  async function joins(size: number): Promise<void> {
+    await settled('join', size, ['orders', 'payments'])
+    const orders = [...Array(Math.max(0, ...paid()) + 24).keys()]
+    await until('that all orders are paid', () => orders.every(Set.prototype.has, paid()), { explain })
+  }
+  const members = [start('join.js'), start('join.js')]
+  await joins(2)
+  members.push(start('join.js'))
+  await joins(3)
+  await members.shift()!.end('SIGKILL')
+  await joins(2)
+  for (const old of members) {
+    const exited = old.end('SIGTERM')
+    start('join.js')
+    expect(await exited).toBe(0)
+    await joins(2)
+  }
+  // No later test reads the payments.
+  await producers.pop()!.end('SIGKILL')
+})
+
+test('minimal.js: two processes share the topic, and leave on SIGINT', async () => {
+  const both = [start('minimal.js'), start('minimal.js')]
+  await settled('orders', 2)
+  for (const program of both) await prints(program, /^\d+ \{"order":\d+\}/)
+  expect(await Promise.all(both.map(program => program.end('SIGINT')))).toEqual([0, 0])
+  const { groups } = await sharedAdmin.describeGroups(['orders'])
+  expect(groups[0]!.state).toBe('Empty')
+})
+
+test('plain-assigner.js: pino gets the moves of a join and a stop, and both processes leave at a signal', async () => {
+  const first = start('plain-assigner.js')
+  await prints(first, /"msg":"order"/)
+  const second = start('plain-assigner.js')
+  await prints(first, /"strategy":"sticky".*"moved":6.*"msg":"\S+ joined: moved 6 of 12 partitions"/)
+  await prints(second, /"msg":"order"/)
+  expect(await first.end('SIGTERM')).toBe(0)
+  await prints(first, /"event":"left-group"/)
+  await prints(second, /"msg":"\S+ left: moved 6 of 12 partitions"/)
+  expect(await second.end('SIGINT')).toBe(0)
+  expect((await sharedAdmin.describeGroups(['plain-assigner'])).groups[0]!.state).toBe('Empty')
+})
+
+test.each([
+  'exit-on-stall.js',
+  'minimal.js',
+  'plain-assigner.js',
+  'pino.js',
+  'metrics.js',
+  'cache.js',
+  'join.js',
+  'transactions.js',
+  'several-consumers.js',
+  'orders/consumer.js',
+])('%s: exits with status 1 after a crash without a restart', file =>
+  expectFailureAtCrash(env => start(file, { METRICS_PORT: '0', STORE: temporaryDirectory('crash'), ...env })),
+)
+
+// long/ has this test for the other examples.
+test(`cache.js: ${stopsDuringStart}`, () => expectStopDuringStart(env => start('cache.js', env)))
+
+test('pino.js: the lines of the assignor and of kafkajs are pino records', async () => {
+  const program = start('pino.js')
+  await settled('with-pino', 1)
+  await prints(program, /"logger":"assignor".*"event":"rebalance".*"partitions":12/)
+  await prints(program, /"logger":"kafkajs".*Consumer has joined the group/)
+  expect(program.output.filter(line => parseRecord(line) === undefined)).toEqual([])
+})
+
+/** Waits until cache.js has counted an order of each of the 12 partitions. Each count must match its offset. */
+async function expectExactCounts({ output }: Program) {
+  const counts = () => [...output.join('\n').matchAll(/customer-(\d+) has \d+ of the (\d+) orders up to offset (\d+)/g)]
+  // The producer sends a customer's orders to the partition with the customer's number, modulo 12.
+  const partitions = () => new Set(counts().map(([, customer]) => Number(customer) % 12))
+  await until('that each partition has a new order', () => partitions().size === 12, { explain })
+  expect(counts().flatMap(([line, , count, offset]) => (Number(count) === Number(offset) + 1 ? [] : line))).toEqual([])
+}
+
+test('cache.js: a new pod is ready while it waits, and its cache has the orders that came after the warm-up', async () => {
+  const STORE = temporaryDirectory('cache')
+  const pod = async (HOSTNAME: string) => {
+    const PORT = String(await freePort())
+    const program = start('cache.js', { STORE, PORT, HOSTNAME, KUBERNETES_SERVICE_HOST: '127.0.0.1' })
+    const probe = (path: string) => fetch(`http://127.0.0.1:${PORT}${path}`)
+    await until(`that ${HOSTNAME} is ready`, async () => (await probe('/ready')).ok, { explain })
+    return { ...program, live: () => probe('/live').then(response => response.json()) }
+  }
+  const old = await pod('orders-5d4f8c7b9-aaaaa')
+  await prints(old, /orders up to/)
+  const next = await pod('orders-7c9b6d5f4-bbbbb')
+  expect(await next.live()).toMatchObject({ partitions: 0, healthy: true, ready: true })
+  expect(await old.end('SIGTERM')).toBe(0)
+  await prints(next, /took over 12 partitions/)
+  await expectExactCounts(next)
+})
+
+test('cache.js: an order that is delivered again after kill -9 is counted once', async () => {
+  const NODE_OPTIONS = `--require "${compile('test/support/kill-in-handler.ts')}"`
+  const env = { NODE_OPTIONS, GROUP_ID: 'killed-cache', STORE: temporaryDirectory('killed-cache'), PORT: '0' }
+  const killed = start('cache.js', { ...env, KILL_AFTER: '5' })
+  await killed.exited
+  expect(killed.child.signalCode).toBe('SIGKILL')
+  const restarted = start('cache.js', env)
+  await expectExactCounts(restarted)
+  await prints(restarted, /is already counted/)
+})
+
+test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
+  const PORT = String(await freePort())
+  const program = start('metrics.js', { METRICS_PORT: PORT })
+  const scrape = () => fetch(`http://127.0.0.1:${PORT}/metrics`).then(response => response.text())
+  const hasPartitions = async () => /^kafka_\w+\{group_id="with-metrics".*\} 12$/m.test(await scrape())
+  await until('a metric with the 12 partitions', hasPartitions, { explain })
+  expect(await program.end('SIGTERM')).toBe(0)
+})
+
+describe('nestjs', () => {
+  beforeAll(async () => {
+    const cwd = await installExample('nestjs')
+    await Promise.all([
+      run('npm', ['run', 'build'], { cwd }),
+      createTopics(sharedAdmin, { 'orders.status': 2, 'orders.status.reply': 1 }),
+    ])
+  })
+
+  test('short form: a second process takes only its share, and both leave at SIGTERM', async () => {
+    const first = start('nestjs/dist/main.short.js')
+    await storesOrders(first)
+    const second = start('nestjs/dist/main.short.js')
+    await storesOrders(second)
+    // The topics orders and orders.status have 12 and 2 partitions.
+    const moved = () => [first, second].some(each => linesOf(each, /joined: moved 7 of 14 partitions/).length > 0)
+    await until('the log line of the rebalance', moved, { explain })
+    await Promise.all([first, second].map(program => program.end('SIGTERM')))
+    expect((await sharedAdmin.describeGroups(['orders-server'])).groups[0]!.members).toEqual([])
+  })
+
+  test('microservice: exits with status 1 after a crash without a restart', () =>
+    expectFailureAtCrash(env => start('nestjs/dist/main.js', env)))
+
+  test.each(['main.short.js', 'main.js', 'main.hybrid.js'])(`%s: ${stopsDuringStart}`, main =>
+    expectStopDuringStart(env => start(`nestjs/dist/${main}`, env)),
+  )
+
+  test.each([
+    ['microservice', 'main.js'],
+    ['hybrid', 'main.hybrid.js'],
+  ])('%s: a deploy and a stop fail no request, and call no handler after the pool has closed', async (kind, main) => {
+    const GROUP_ID = `nestjs-${kind}`
+    const startApp = (env: Record<string, string>) => start(`nestjs/dist/${main}`, { GROUP_ID, PORT: '0', ...env })
+    // Without a version, handOver() returns at once. So this process still has its partitions when it stops.
+    const PORT = String(await freePort())
+    const first = startApp({ PORT })
+    await storesOrders(first)
+    const client = start('nestjs/dist/client.js', { GROUP_ID, TIMEOUT_MS: '600000' })
+    await prints(client, /Request 10 answered/)
+    for (const path of kind === 'hybrid' ? ['orders/1', 'ready', 'healthy'] : [])
+      expect([path, (await fetch(`http://127.0.0.1:${PORT}/${path}`)).status]).toEqual([path, 200])
+    first.child.kill('SIGTERM')
+    await expectCleanExit(first)
+
+    await expectHandOver(`${GROUP_ID}-server`, startApp({ DEPLOY_ID: '1' }), () => startApp({ DEPLOY_ID: '2' }))
+
+    const requests = (what: string) => linesOf(client, RegExp(`^Request \\d+ ${what}`)).map(line => line.split(' ')[1])
+    const sent = requests('sent')
+    const unanswered = () => {
+      const replied = new Set(requests('(answered|failed)'))
+      return sent.filter(id => !replied.has(id))
+    }
+    await until('a reply to every request', () => unanswered().length === 0, { explain: () => `${unanswered()}` })
+    expect(requests('failed')).toEqual([])
+  })
+
+  test('client: a request fails at its timeout if no reply comes', async () => {
+    const client = start('nestjs/dist/client.js', { GROUP_ID: 'nestjs-timeout', TIMEOUT_MS: '100' })
+    await prints(client, /Request 0 failed: Timeout/)
+  })
+})
