@@ -60,7 +60,7 @@ jobs:
   only-node:
     name: the README's commands with nothing but Node, in ${{ matrix.image }} as ${{ matrix.user }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -73,11 +73,11 @@ jobs:
       - shell: bash # with pipefail
         run: |
           git archive --prefix=project/ HEAD | docker run --rm -i --user ${{ matrix.user }} ${{ matrix.image }} \
-            sh -c 'cd && tar -x && cd project && npm run demo && npm run verify; exit' | tee output.log
+            sh -c 'cd && tar -x && cd project && npm run demo && npm run verify && npm run test:suite; exit' | tee output.log
       - name: root with apt gets a real broker, and lacks only Docker
         if: matrix.broker == 'real'
         run: |
-          test "$(grep -c '^Kafka in processes' output.log)" = 2
+          test "$(grep -c '^Kafka in processes' output.log)" = 3
           test -z "$(grep '^skipped ' output.log | grep -v 'for lack of Docker')"
       - name: everybody else is told that there is no real broker
         if: matrix.broker == 'simulated'

@@ -1,4 +1,4 @@
-// Gives `verify` a container engine, and stand-ins for the images that the engine cannot pull.
+// Gives the tests a container engine, and stand-ins for the images that the engine cannot pull.
 import { readFileSync } from 'node:fs'
 import { delimiter, dirname } from 'node:path'
 import { engine } from '../../test/support/kafka'

@@ -3,7 +3,7 @@
 
 const { availableParallelism, totalmem } = require('node:os')
 
-/** A busy worker needs about 240 MB. The rest is for what runs beside it in `verify`: compilers, tests and brokers. */
+/** A busy worker needs about 240 MB. The rest is for what runs beside it: compilers, tests and brokers. */
 const bytesPerWorker = 2 ** 30
 
 /**
