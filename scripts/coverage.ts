@@ -12,12 +12,12 @@ export const counting = { NODE_V8_COVERAGE: join(coverageFolder, 'counters') }
 /** The arguments with which jest writes its counters. */
 export const jestCoverage = [
   '--collectCoverageFrom=src/**/*.ts',
-  ...[
-    '--coverage',
-    '--coverageProvider=v8',
-    '--coverageReporters=lcovonly',
-    `--coverageDirectory=${coverageFolder}/unit`,
-  ],
+  '--coverage',
+  '--coverageProvider=v8',
+  '--coverageReporters=lcovonly',
+  `--coverageDirectory=${coverageFolder}/unit`,
+  // Reading V8's counters after a test file gets slower as a worker's heap grows, so it pays to restart the workers.
+  '--workerIdleMemoryLimit=110MB',
 ]
 
 /** Prints the share of lines that ran, by folder, and writes all counts to one lcov.info. Returns an exit status. */
