@@ -20,6 +20,8 @@ import { Summary } from './summary'
 const flag = { type: 'boolean', default: false } as const
 const options = { ...setupOptions, full: flag, suite: flag, 'no-skips': flag }
 const results = join(root, 'build/verify')
+/** The tests in this folder race against a real timeout, which they can miss while other tests keep the cores busy. */
+const aloneFolder = '/integration/long/alone/'
 const tsx = '--require=tsx/cjs'
 const summary = new Summary()
 const workers = (wanted: number) => `--maxWorkers=${workerCount(wanted)}`
@@ -53,12 +55,17 @@ async function runTests(command: Command) {
   }
   await timed('waiting for the set-up', () => ready.then(() => 0))
   if (hasSuite) await jest(['commands'], [workers(2)])
+  // On Linux, a low priority counts only among the processes of one session or cgroup, so the simulations get as much
+  // CPU time as all containers together. The long tests run several clusters at once, and cannot spare that time.
+  if (isFull && simulated) await withProgress('the rest of the simulations', simulated)
   const withBroker = [...(hasVerify ? ['integration'] : []), ...(hasSuite ? ['suite'] : [])]
   // Nothing is known of Kafka if its set-up has failed, which has already failed the run.
   const projects = [...(isKnown('Kafka') ? withBroker : []), ...(hasSuite ? ['browser'] : [])]
-  const without = isFull ? [] : ['--testPathIgnorePatterns', '/integration/long/']
+  const without = `--testPathIgnorePatterns=${isFull ? aloneFolder : '/integration/long/'}`
   // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
-  if (projects.length > 0) await jest(projects, [workers(4), ...without])
+  if (projects.length > 0) await jest(projects, [workers(4), without])
+  if (isFull && isKnown('Kafka'))
+    await jest(['suite'], [workers(1), `--testPathPatterns=${aloneFolder}`], { suffix: ' with one file at a time' })
   await (await ready)?.remove()
   if (isFull) await tryNightlyCommands()
   if (simulated) {

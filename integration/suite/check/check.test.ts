@@ -1,4 +1,4 @@
-/** Tests the command `check`. secured.test.ts has its permissions, and long/check.test.ts the cases that take long. */
+/** Tests the command `check`. secured.test.ts has its permissions, and long/alone/check.test.ts the long cases. */
 import type { ChildProcess } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

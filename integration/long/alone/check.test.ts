@@ -1,12 +1,12 @@
 import type { ChildProcess } from 'node:child_process'
 import { expect, test } from '@jest/globals'
-import { adminOf } from '../../test/support/broker-view'
-import { runCommand } from '../../test/support/inspect'
-import { startKafka } from '../../test/support/kafka'
-import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
-import { createTopics } from '../../test/support/topics'
-import { until } from '../../test/support/wait'
-import { allWork, checkWith } from '../suite/check/command'
+import { adminOf } from '../../../test/support/broker-view'
+import { runCommand } from '../../../test/support/inspect'
+import { startKafka } from '../../../test/support/kafka'
+import { sharedAdmin, sharedKafka } from '../../../test/support/shared-kafka'
+import { createTopics } from '../../../test/support/topics'
+import { Unrecoverable, until } from '../../../test/support/wait'
+import { allWork, checkWith } from '../../suite/check/command'
 
 test('check ends, and says why, if the broker answers no JoinGroup', async () => {
   await createTopics(sharedAdmin, { 'checked-in-vain': 2 })
@@ -37,7 +37,10 @@ test("with Kafka's defaults, check creates no topic, and deletes its group after
     expect(await runCommand([...flags, 'missing'])).toMatchObject({ status: 2 })
     let child!: ChildProcess
     const checking = runCommand([...flags, 'orders'], {}, started => (child = started))
-    await until('a member', async () => (await admin.describeGroups(['trial'])).groups[0]!.members.length > 0)
+    await until('a member', async () => {
+      if (child.exitCode !== null) throw new Unrecoverable(`check has ended: ${JSON.stringify(await checking)}`)
+      return (await admin.describeGroups(['trial'])).groups[0]!.members.length > 0
+    })
     child.kill('SIGINT')
     expect(await checking).toMatchObject({ status: 1, stdout: expect.stringContaining('The group was deleted') })
     expect((await admin.listGroups()).groups).toEqual([])

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { startGroup } from '../../test/support/shared-kafka'
-import { until } from '../../test/support/wait'
+import { startGroup } from '../../../test/support/shared-kafka'
+import { until } from '../../../test/support/wait'
 
 test('in a deploy that drops a topic, only the last old pod waits until its timeout', async () => {
   const topics = { 'still-read-1': 12, 'still-read-2': 12, dropped: 12 }

@@ -1,10 +1,10 @@
 /** Pastes the walkthrough of examples/README.md into a shell, all at once, and reads what the shell prints. */
 import { expect, test } from '@jest/globals'
-import { freePort } from '../../test/support/kafka/ports'
-import { codeBlocks } from '../../test/support/pages'
-import { root } from '../../test/support/root'
-import { findingOf } from '../../test/support/tools'
-import { removeOnExit, spawnWatched } from '../../test/support/watchdog'
+import { freePort } from '../../../test/support/kafka/ports'
+import { codeBlocks } from '../../../test/support/pages'
+import { root } from '../../../test/support/root'
+import { findingOf } from '../../../test/support/tools'
+import { removeOnExit, spawnWatched } from '../../../test/support/watchdog'
 
 const compose = findingOf('Compose').location
 const page = 'examples/README.md'
