@@ -25,8 +25,7 @@ test('the command leave removes a stopped member, and fails for an unknown insta
   const stopped = await group.addWith('stops', withInstanceId('pod-1'))
   await group.settled()
   await stopped.stop()
-  const leave = (instance: string) =>
-    runCommand(['leave', ...groupFlags(group), '--instance', instance, '--timeout', '30000'])
+  const leave = (instance: string) => runCommand(['leave', ...groupFlags(group), '--instance', instance])
   expect(await leave('pod-1')).toMatchObject({ status: 0, stderr: '' })
   expect((await group.settled()).moved).toBe(3)
   const none = `leave: group "${group.groupId}" has no member with the instance id "pod-1"\n`

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { askUntil } from '../../test/support/broker-view'
 import { clusterOptions, coordinatorOf, inSync } from '../../test/support/chaos/cluster'
-import { inspect } from '../../test/support/inspect'
+import { inspect, inspectWithDefaultTimeout } from '../../test/support/inspect'
 import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
 import { startGroup } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
@@ -51,9 +51,9 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   await frozen.pause()
   try {
     // The frozen coordinator is replaced only when its session expires, so `inspect` gets more time.
-    const first = await inspect(group, ...flags([...others, frozen]), '--timeout', '60000')
+    const first = await inspect(group, ...flags([...others, frozen]))
     expect(first.group).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
-    const shown = await inspect(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)
+    const shown = await inspectWithDefaultTimeout(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)
     expect(shown.group).toMatchObject({
       topics: { [topic]: 6 },
       notes: [`offsets of topic "${alone}" cannot be read: a partition has no leader`],
@@ -72,7 +72,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   // second replica missing the coordinator could not store the group.
   await frozen.pause()
   try {
-    const { group: shown } = await inspect(group, ...flags([frozen, ...others]))
+    const { group: shown } = await inspectWithDefaultTimeout(group, ...flags([frozen, ...others]))
     expect(shown).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
   } finally {
     await frozen.resume()
@@ -87,7 +87,7 @@ test("the coordinator's broker dies and comes back: every partition keeps its ow
   const first = await coordinatorOf(kafka)
   await first.kill()
   // Run `inspect` while the coordinator is failing over, because that is when operators are likely to use the command.
-  const shown = await inspect(group, '--timeout', '60000')
+  const shown = await inspect(group)
   expect(shown.group!.groupId).toBe(group.groupId)
   await until('that the group has another coordinator', async () => (await coordinatorOf(kafka)) !== first)
   expect((await group.settled()).moved).toBe(0)
