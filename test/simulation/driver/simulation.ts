@@ -3,6 +3,7 @@ import type * as plugin from '../../../src'
 import { Cluster } from '../kafka/cluster'
 import { connect } from '../kafka/connection'
 import { Coordinator } from '../kafka/coordinator'
+import { errors } from '../kafka/protocol'
 import { Clock } from '../runtime/clock'
 import { Network } from '../runtime/network'
 import { createRandom, mix } from '../runtime/random'
@@ -63,6 +64,8 @@ export class Simulation {
     this.clock = clock
     this.network = new Network(clock, createRandom(mix(seed, 4)), latency, this.transcript)
     this.group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
+    // Kafka's releases differ in this error, so half of the seeds get each.
+    if (seed % 2 === 0) this.group.syncErrorWhileLoading = errors.loadInProgress
     // Kafka answers EndTxn before it writes the markers. They take one trip to the group's coordinator, and two more to
     // be replicated. That can be longer than a consumer needs for an OffsetFetch, but no partition moves so soon.
     this.group.offsets.markerMs = 3 * latency[0]

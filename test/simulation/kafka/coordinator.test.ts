@@ -86,3 +86,12 @@ test('after a failover only the chosen protocol of each member is known', async 
   assert.equal(group.heartbeat(member.last), 0)
   assert.equal(join('b', offer('RoundRobinAssigner')).last.error, errors.inconsistentProtocol)
 })
+
+test('while it loads, the coordinator accepts a heartbeat, and tells a member that syncs to join again', async () => {
+  const member = join('a', offer('x'))
+  await complete(member)
+  group.failOver(100)
+  const answers = [group.heartbeat(member.last)]
+  group.sync({ ...member.last, assignments: new Map() }, ({ error }) => answers.push(error))
+  assert.deepEqual(answers, [0, errors.rebalanceInProgress])
+})

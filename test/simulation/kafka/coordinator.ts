@@ -2,7 +2,7 @@
 // __consumer_offsets, and the failover to another broker.
 import { type MemberRequest, Membership } from './membership'
 import { Offsets, type TopicOffsets } from './offsets'
-import { errors } from './protocol'
+import { errors, noBytes } from './protocol'
 import type { GroupMember } from './roster'
 
 type Saved = Pick<Membership, 'generation' | 'protocol' | 'leader'> & { members: GroupMember[] }
@@ -10,12 +10,22 @@ type Saved = Pick<Membership, 'generation' | 'protocol' | 'leader'> & { members:
 export class Coordinator extends Membership {
   /** True until a new coordinator has loaded the group. Meanwhile most requests get COORDINATOR_LOAD_IN_PROGRESS. */
   loading = false
+  /**
+   * The error of a SyncGroup during that time. It is REBALANCE_IN_PROGRESS up to Kafka 3.9 (`handleSyncGroup` in
+   * GroupCoordinator.scala), and COORDINATOR_LOAD_IN_PROGRESS in Kafka 4 (`syncGroup` in GroupCoordinatorService).
+   */
+  syncErrorWhileLoading = errors.rebalanceInProgress
   readonly offsets = new Offsets(this.options.clock)
   private saved: Saved = { generation: 0, protocol: null, leader: null, members: [] }
 
   /** As in Kafka, a coordinator that is still loading the group reports success for every heartbeat. */
   override heartbeat(request: MemberRequest) {
     return this.loading ? 0 : super.heartbeat(request)
+  }
+
+  override sync(...[request, reply]: Parameters<Membership['sync']>) {
+    if (this.loading) reply({ error: this.syncErrorWhileLoading, assignment: noBytes })
+    else super.sync(request, reply)
   }
 
   commit(request: MemberRequest & { topics: TopicOffsets[] }) {
