@@ -16,6 +16,7 @@ export type Drawn = Exclude<
   | 'recreateTopic'
   | 'deploy'
   | 'quiet'
+  | 'reassign'
   | 'lockOut'
   | 'storeFault'
 >

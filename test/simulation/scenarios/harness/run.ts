@@ -237,6 +237,7 @@ export async function runScenario(scenario: Scenario, modules: Modules, outputs:
   return {
     violations,
     removals: sim.restarts.removals,
+    loneSyncs: sim.sessions.loneSyncs,
     moves: sim.moves.total,
     excuses: recorder.excuses,
     ...totals,

@@ -251,6 +251,14 @@ const steps = {
   leader: onCluster(({ cluster }, { part, broker }: Numbers<'part' | 'broker'>) =>
     cluster.moveLeader(at(cluster.partitions, part)!, broker),
   ),
+  /** A partition moves to all brokers but its leader. Unlike after `leader`, that broker then refuses to serve it. */
+  reassign: onCluster(({ cluster }, { part }: Numbers<'part'>) => {
+    const partition = at(cluster.partitions, part)!
+    const others = cluster.liveBrokers().flatMap(({ id }) => (id === partition.leader ? [] : id))
+    if (others.length === 0) return
+    partition.replicas.splice(0, partition.replicas.length, ...others)
+    cluster.moveLeader(partition, at(others, part)!)
+  }),
   /** An unclean election: `broker` becomes the leader, and lacks the last `records`. */
   truncate: onCluster(({ cluster }, { part, broker, records }: Numbers<'part' | 'broker' | 'records'>) => {
     const partition = at(cluster.partitions, part)!
