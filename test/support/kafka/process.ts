@@ -30,7 +30,7 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
   async function createNode(quorumPort: number, id: number): Promise<KafkaNode> {
     const address = `127.0.0.1:${options.ports?.[id - 1] ?? (await freePort())}`
     const quorum = zooKeeper
-      ? { 'broker.id': id, 'zookeeper.connect': `127.0.0.1:${quorumPort}` }
+      ? { 'broker.id': id, 'zookeeper.connect': `127.0.0.1:${quorumPorts[0]}` }
       : kraftProperties(id, controllers)
     const config = writeProperties(join(directory, `node-${id}.properties`), {
       ...commonProperties(id, options),
