@@ -1,4 +1,7 @@
-/** Set STICKY_TEST_KAFKA_VERSION, for example to 2.4.1, to run this test on another release of Kafka. */
+/**
+ * Set STICKY_TEST_KAFKA_VERSION, for example to 2.8.2, to run this test on another release of Kafka. It cannot pass on
+ * 2.4, where kafkajs crashes in a reassignment with any assigner (docs/maintainers/plans-only.md).
+ */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { askUntil } from '../../test/support/broker-view'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'

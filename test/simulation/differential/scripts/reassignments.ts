@@ -4,7 +4,8 @@ import type { PartitionAssigner } from 'kafkajs'
 import type { AssignorOptions, RebalanceReport } from '../../../../src'
 import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { atMost, range, sleep, sum, topic } from '../helpers'
+import { atMost, range, sleep } from '../helpers'
+import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne } from '../maintenance'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
@@ -16,35 +17,16 @@ const cluster: Setup = {
   breaks: { repeatedWithoutCause: "kafkajs' loop repeats records when it joins from within a fetch" },
 }
 
-type Maintenance = (sim: Testbed) => Promise<unknown>
-
 const costsAsWithStock =
   (pods: number, maintenance: Maintenance): Script =>
   async testbed => {
     const sim = testbed({ ...cluster, partitions: 3 * pods, initialDelay: 3000 })
     await Promise.all(range(pods).map(() => sim.start({}, plain)))
-    const end = sim.stream(200)
-    await sleep(30_000)
-    const before = { generation: sim.group.generation, handled: sim.handled.length }
-    await maintenance(sim)
-    await sleep(40_000).then(end)
-    await sleep(20_000)
-    const waits = sim.handled.slice(before.handled).map(({ waitMs }) => waitMs!)
-    sim.check('rebalances', sim.group.generation - before.generation, atMost(1.5, 2))
-    sim.check('mean wait', Math.round(sum(waits) / waits.length), atMost(1.5, 200))
+    const { rebalances, meanWaitMs } = await costOf(sim, maintenance)
+    sim.check('rebalances', rebalances, atMost(1.5, 2))
+    sim.check('mean wait', meanWaitMs, atMost(1.5, 200))
     sim.expect({ unhandled: 0, duplicates: atMost(1.5, 10) })
   }
-
-const moveOneByOne: Maintenance = async sim => {
-  for (const partition of sim.cluster.partitions) {
-    sim.reassign(partition)
-    await sleep(15_000)
-  }
-}
-
-const moveAtOnce: Maintenance = async sim => {
-  for (const partition of sim.cluster.partitions) sim.reassign(partition)
-}
 
 const deploy: Maintenance = async sim => {
   for (const old of [...sim.services]) {
@@ -55,11 +37,6 @@ const deploy: Maintenance = async sim => {
 }
 
 const moveInDeploy: Maintenance = sim => Promise.all([deploy(sim), moveOneByOne(sim)])
-
-const grow: Maintenance = sim => {
-  sim.createTopic(topic, sim.cluster.partitions.length + 6)
-  return sleep(400_000)
-}
 
 /** Starts a leader and a follower, with traffic. */
 async function startPair(sim: Testbed, options: ServiceOptions = plain, ofFollower = options) {
