@@ -187,7 +187,7 @@ const factories: Readonly<Record<string, string>> = {
 export const adviceFor = (protocol: string): string =>
   protocol === 'NestReplyPartitionAssigner'
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
-    : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
+    : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners, after this package's assignor`
 
 /** The leader's planning strategy. For kafkajs' default protocol it is `sticky`, as kafkajs accepts any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))

@@ -1,10 +1,14 @@
+import type { GroupProtocol } from '../cluster/requests'
 import { parseSwitch } from '../option-checks'
 import { type AssignorOptions, ownLoopOptions } from '../options'
 import { environment } from '../permissions'
+import { stockName } from '../protocol'
 import type { Reporter } from '../report/reporter'
 
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
+
+const customAssignerGuide = '"Replacing a custom assigner" in docs/migrating.md'
 
 /**
  * Why kafkajs runs its own consume loop. `custom-assigner` and `internals` may be detected only in `consumer.run()`.
@@ -49,7 +53,7 @@ export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'war
   reporter.warnOnce(
     'fallback-to-kafkajs',
     fallback,
-    `kafkajs runs its own consume loop, and this package only computes assignments: all partitions pause in a rebalance, there are no hand-overs, and groupInstanceId has no effect. ${explain(fallback)}`,
+    `kafkajs runs its own consume loop: all partitions pause in a rebalance, there are no hand-overs, and groupInstanceId has no effect. ${explain(fallback)}`,
   )
 }
 
@@ -64,12 +68,41 @@ export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Re
   )
 }
 
+/**
+ * Warns once if the consumer prefers another assigner to this package's `strategies`. The list is not reordered, because
+ * in Kafka its order is the user's preference.
+ */
+export function warnUnlessFirst(
+  [first]: readonly GroupProtocol[],
+  strategies: readonly string[],
+  reporter: Pick<Reporter, 'warnOnce'>,
+): void {
+  if (!first || strategies.includes(first.name)) return
+  const effect = first.name === stockName ? 'counts no moves' : 'assigns no partitions'
+  const guide = first.name === stockName ? '' : `; see ${customAssignerGuide}`
+  reporter.warnOnce(
+    'assignor-not-first',
+    { assigner: first.name },
+    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first${guide}`,
+  )
+}
+
+/** Says what to do after INCONSISTENT_GROUP_PROTOCOL, with which kafkajs' loop crashes for good. */
+export function logRefusedProtocols(protocols: readonly GroupProtocol[], reporter: Pick<Reporter, 'error'>): void {
+  const memberProtocols = protocols.map(({ name }) => name).join(', ')
+  reporter.error(
+    'protocol-refused',
+    { memberProtocols },
+    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. In a NestJS ClientKafka, remove partitionAssigners instead`,
+  )
+}
+
 function explain(fallback: Exclude<Fallback, { reason: 'option' }>): string {
   switch (fallback.reason) {
     case 'environment':
       return `${plansOnlyVariable} is set`
     case 'custom-assigner':
-      return `partitionAssigners lists the custom assigner ${fallback.assigner}. Remove it, or set plansOnly to silence this warning`
+      return `partitionAssigners lists the custom assigner ${fallback.assigner}. To replace that assigner, see ${customAssignerGuide}`
     case 'internals':
       return `Missing kafkajs internals: ${fallback.missing}. Use kafkajs 2.2, bundle it together with this package or bundle neither, and do not mangle property names`
   }

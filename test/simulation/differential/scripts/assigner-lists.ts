@@ -1,0 +1,91 @@
+// Rolling deploys of a service that already sets `partitionAssigners`, as docs/migrating.md describes them.
+import type { Assigner, Service } from '../../driver/service'
+import { quick, range, sleep } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
+import type { Testbed } from '../testbed'
+
+/** 'sticky' stands for the plain assigner here, and 'foreign' for the service's own. */
+type List = [Assigner, ...Assigner[]]
+
+async function start(sim: Testbed, list: List): Promise<Service> {
+  const [first, ...alsoLists] = list
+  sim.assigner = first
+  const pod = sim.service({ ...quick, alsoLists, assignor: { plansOnly: list.includes('sticky') } })
+  void pod.start()
+  await sleep(5000)
+  return pod
+}
+
+async function deploy(sim: Testbed, list: List): Promise<Service> {
+  const old = sim.services.slice(-2)
+  for (const i of range(2)) await start(sim, list).then(() => old[i]?.consumer.disconnect())
+  await sleep(5000)
+  return sim.services.at(-1)!
+}
+
+const complaintsOf = ({ lines }: Service) => lines.filter(({ event, label }) => event && label !== 'INFO')
+
+const twoDeploysAndBack =
+  (ours: Assigner, protocol: string): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 6 })
+    const end = sim.stream(200)
+    const lists: List[] = [['foreign'], [ours, 'foreign'], [ours], [ours, 'foreign'], ['foreign']]
+    const protocols = []
+    for (const list of lists) protocols.push(await deploy(sim, list).then(() => sim.group.protocol))
+    end()
+    await sleep(5000)
+    sim.check('protocols', protocols, ['Foreign', protocol, protocol, protocol, 'Foreign'])
+    const events = new Set(sim.services.flatMap(complaintsOf).map(({ event }) => event))
+    sim.check('warnings', [...events], ours === 'cooperative' ? ['fallback-to-kafkajs'] : [])
+    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0, members: 2 })
+  }
+
+const isRefused =
+  (ours: Assigner): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 6 })
+    await deploy(sim, ['foreign'])
+    const { lines } = await start(sim, [ours])
+    const first = lines.find(({ event, message }) => event || /Crash/.test(message))
+    sim.check('first line', [first?.label, first?.event], ['ERROR', 'protocol-refused'])
+    sim.check('says where to list the assigner', /after this package's assignor/.test(first!.message), true)
+  }
+
+const warns =
+  (list: List, expected: string[]): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 6 })
+    await deploy(sim, [list[0]])
+    const warnings = complaintsOf(await deploy(sim, list))
+    const named = warnings.map(({ event, assigner }) => `${event} ${assigner}`)
+    sim.check('warnings', named, expected)
+    sim.check('suggestions of plansOnly', warnings.filter(({ message }) => /plansOnly/.test(message)).length, 0)
+  }
+
+const scripts: Scripts = {
+  'two deploys replace a custom assigner with the plain one, and two roll back': twoDeploysAndBack('sticky', 'sticky'),
+  'two deploys replace a custom assigner with the cooperative one, and two roll back': twoDeploysAndBack(
+    'cooperative',
+    'cooperative-sticky',
+  ),
+  'a plain pod that the group refuses says what to do before it crashes': isRefused('sticky'),
+  'a cooperative pod that the group refuses says what to do': isRefused('cooperative'),
+  'one warning names a custom assigner before the plain one': warns(
+    ['foreign', 'sticky'],
+    ['assignor-not-first Foreign'],
+  ),
+  'one warning names a custom assigner before the cooperative one': warns(
+    ['foreign', 'cooperative'],
+    ['fallback-to-kafkajs Foreign', 'assignor-not-first Foreign'],
+  ),
+  'one warning names roundRobin before the plain assigner': warns(
+    ['stock', 'sticky'],
+    ['assignor-not-first RoundRobinAssigner'],
+  ),
+  'roundRobin before the cooperative assignor needs no warning': warns(['stock', 'cooperative'], []),
+}
+
+export default Object.fromEntries(
+  Object.entries(scripts).map(([name, script]) => [`assigner lists: ${name}`, withoutStock(script)]),
+)
