@@ -18,8 +18,8 @@ export interface PollResponse {
 }
 
 /**
- * The timeout of every read except the first. A read waits for a rebalance to end, so a long timeout would freeze the
- * page during a rebalance.
+ * The timeout of a read on open connections. A read waits for a rebalance to end, so a long timeout would freeze the
+ * page during a rebalance. A read that has to connect gets all of `--timeout`, which a distant cluster can need.
  */
 const SNAPSHOT_TIMEOUT_MS = 4_000
 
@@ -42,7 +42,7 @@ export class GroupPoller {
 
   private async read(): Promise<PollResponse> {
     const { settings, intervalMs: nextInMs } = this
-    const ms = this.last ? Math.min(SNAPSHOT_TIMEOUT_MS, settings.timeoutMs) : settings.timeoutMs
+    const ms = this.connection ? Math.min(SNAPSHOT_TIMEOUT_MS, settings.timeoutMs) : settings.timeoutMs
     try {
       this.connection ??= new GroupConnection(settings)
       const group = await readGroup(this.connection, [], ms)
