@@ -3,7 +3,7 @@ import type { HandOverResult } from './group/hand-over/hand-over'
 import { type ConsumerStatus, notStarted } from './health/status'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption, validateAgainst } from './option-checks'
-import { type AssignorOptions, milliseconds, validateOptions } from './options'
+import { type AssignorOptions, defaultHandOverMs, milliseconds, validateOptions } from './options'
 import { partitionsByTopic } from './partition-lists'
 import { isSticky } from './planner'
 import { listsOf } from './planner/input/claims'
@@ -138,7 +138,9 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
 
 /** Returns the `timeoutMs` of a `handOver()` call. Throws a `StickyAssignorError` for an unknown or invalid option. */
 function handOverTimeoutOf(options: unknown = {}): number {
-  const { timeoutMs = 8000 }: HandOverOptions = validateAgainst('handOver', options, { timeoutMs: milliseconds(0) })
+  const { timeoutMs = defaultHandOverMs }: HandOverOptions = validateAgainst('handOver', options, {
+    timeoutMs: milliseconds(0),
+  })
   return timeoutMs
 }
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { askUntil } from '../../test/support/broker-view'
 import { clusterOptions, coordinatorOf, inSync } from '../../test/support/chaos/cluster'
-import { inspect, inspectWithDefaultTimeout } from '../../test/support/inspect'
+import { inspect } from '../../test/support/inspect'
 import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
 import { startGroup } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
@@ -50,10 +50,10 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
   await frozen.pause()
   try {
-    // The frozen coordinator is replaced only when its session expires, so `inspect` gets more time.
+    // The frozen coordinator is replaced only when its session expires, and `inspect` has to wait for that.
     const first = await inspect(group, ...flags([...others, frozen]))
     expect(first.group).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
-    const shown = await inspectWithDefaultTimeout(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)
+    const shown = await inspect(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)
     expect(shown.group).toMatchObject({
       topics: { [topic]: 6 },
       notes: [`offsets of topic "${alone}" cannot be read: a partition has no leader`],
@@ -72,7 +72,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   // second replica missing the coordinator could not store the group.
   await frozen.pause()
   try {
-    const { group: shown } = await inspectWithDefaultTimeout(group, ...flags([frozen, ...others]))
+    const { group: shown } = await inspect(group, ...flags([frozen, ...others]))
     expect(shown).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
   } finally {
     await frozen.resume()

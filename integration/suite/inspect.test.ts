@@ -104,13 +104,15 @@ test('an unreachable broker or unknown group gives one error line and exit statu
   const silent = createServer(socket => socket.resume()).listen(0, '127.0.0.1')
   await once(silent, 'listening')
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`
-  const errorOf = async (brokers: string, timeout = '60000') => {
-    const flags = ['--brokers', brokers, '--group', 'nobody\u001b[31m', '--timeout', timeout]
+  const errorOf = async (brokers: string, ...more: string[]) => {
+    const flags = ['--brokers', brokers, '--group', 'nobody\u001b[31m', ...more]
     const { stderr, ...result } = await runCommand(['inspect', ...flags])
     expect(result).toEqual({ status: 1, stdout: '' })
     return stderr
   }
-  expect(await errorOf(address, '3000')).toBe(`inspect: broker ${address} cannot be reached: timed out\n`)
+  expect(await errorOf(address, '--timeout', '3000')).toBe(
+    `inspect: broker ${address} cannot be reached: timed out; if the cluster is slow, raise --timeout\n`,
+  )
   silent.close()
   expect(await errorOf('127.0.0.1:1')).toBe('inspect: broker 127.0.0.1:1 cannot be reached: connection refused\n')
   // The first bootstrap broker is unreachable. The error "no group" shows that `inspect` went on to the second.

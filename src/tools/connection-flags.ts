@@ -7,6 +7,9 @@ import { errorName } from './error-names'
 
 const saslMechanisms = ['plain', 'scram-sha-256', 'scram-sha-512'] as const
 
+/** The default of `--timeout`, which is that of kafkajs' `requestTimeout`. */
+const defaultTimeoutMs = 30_000
+
 /** The flags of all commands that connect to a cluster, in the format that `parseArgs` of node:util takes. */
 export const connectionFlags = {
   group: { type: 'string' },
@@ -33,7 +36,7 @@ export const connectionHelp = `Connection (a flag overrides --config, which over
   --sasl-mechanism NAME     ${saslMechanisms.join(', ')} [KAFKA_SASL_MECHANISM]
   --sasl-username NAME      [KAFKA_SASL_USERNAME]
   --sasl-password SECRET    prefer the variable, because other users can see a command line [KAFKA_SASL_PASSWORD]
-  --timeout MS              how long to wait for the cluster; default: 10000. Not read from --config [KAFKA_TIMEOUT]
+  --timeout MS              how long to wait for the cluster; default: ${defaultTimeoutMs}. Not read from --config [KAFKA_TIMEOUT]
 `
 
 type Flag = keyof typeof connectionFlags
@@ -62,7 +65,7 @@ export async function connectionSettings(
   const variable = (flag: Flag) => env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined
   const given: Given = (flag, configured) =>
     values[flag]?.toString() ?? (configured === undefined || configured === null ? variable(flag) : undefined)
-  const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
+  const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? `${defaultTimeoutMs}`, 1, 9_999_999)
   const file = values.config === undefined ? {} : await loadConfig(String(values.config))
   const sasl = saslOf(given, file.sasl)
   const client = {

@@ -6,15 +6,11 @@ import type { GroupDriver } from './driver'
 import { root } from './root'
 import { childEnv } from './watchdog'
 
-/**
- * Runs the tool with a timeout of a minute, unless `args` or `env` set another. The default timeout leaves under 2 s
- * for a connection, and a TLS handshake can take longer while other tests keep the cores busy.
- * @param started gets the process, for example to send it a signal.
- */
+/** @param started gets the process, for example to send it a signal. */
 export function runCommand(args: string[], env?: NodeJS.ProcessEnv, started?: (child: ChildProcess) => void) {
   const command = [join(root, 'dist/tools/main.js'), ...args]
   // The tests hide kafkajs' TimeoutNegativeWarning, but a user of the tool would see it.
-  const options = { env: childEnv({ NODE_OPTIONS: undefined, KAFKA_TIMEOUT: '60000', ...env }) }
+  const options = { env: childEnv({ NODE_OPTIONS: undefined, ...env }) }
   return new Promise<{ status: number; stdout: string; stderr: string }>(resolve => {
     const child = execFile(process.execPath, command, options, (error, stdout, stderr) =>
       resolve({ status: error ? Number(error.code) : 0, stdout, stderr }),
@@ -26,15 +22,9 @@ export function runCommand(args: string[], env?: NodeJS.ProcessEnv, started?: (c
 export const groupFlags = (group: GroupDriver) => ['--brokers', group.kafka.brokers.join(), '--group', group.groupId]
 
 /** Returns the JSON report of `inspect`. Throws if the command fails or writes to stderr. */
-export const inspect = (group: GroupDriver, ...flags: string[]) => reportOf(group, flags)
-
-/** As `inspect`, for tests that the tool's default timeout is enough. */
-export const inspectWithDefaultTimeout = (group: GroupDriver, ...flags: string[]) =>
-  reportOf(group, flags, { KAFKA_TIMEOUT: undefined })
-
-async function reportOf(group: GroupDriver, flags: string[], env?: NodeJS.ProcessEnv): Promise<Report> {
+export async function inspect(group: GroupDriver, ...flags: string[]): Promise<Report> {
   const args = ['inspect', ...groupFlags(group), '--format', 'json', ...flags]
-  const { status, stdout, stderr } = await runCommand(args, env)
+  const { status, stdout, stderr } = await runCommand(args)
   if (status !== 0 || stderr !== '') throw new Error(`inspect exited with ${status}: ${stderr}`)
   return JSON.parse(stdout) as Report
 }

@@ -9,7 +9,7 @@ import { sharedAdmin, sharedKafka, startGroup } from '../../../test/support/shar
 import { createTopics } from '../../../test/support/topics'
 import { until } from '../../../test/support/wait'
 import { temporaryDirectory } from '../../../test/support/watchdog'
-import { allWork, checkWith, verdictsOf } from './command'
+import { allWork, checkWith, flaws, verdictsOf } from './command'
 
 const topic = 'checked'
 const brokers = ['--brokers', sharedKafka.brokers.join()]
@@ -49,20 +49,15 @@ test('a feature check with too few partitions is untested, and --config takes an
   expect({ status, verdicts: verdictsOf(stdout) }).toEqual({ status: 1, verdicts: { ...allWork, ...untested } })
 })
 
-test.concurrent.each([
-  ['drops claims', 'sticky assignment', 1, 'would do'],
-  ['gives a fourth member what others have', 'cooperative rebalance', 1, 'the same partition at once'],
-  ['ends the generation at each rebalance', 'cooperative rebalance', 1, 'ILLEGAL_GENERATION'],
-  ['drops userData', 'hand-over', 0, 'did not wait'],
-  ['has no instance ids', 'static membership', 0, 'the group rebalanced'],
-  ['refuses LeaveGroup for others', 'removal of a crashed member', 0, 'GROUP_AUTHORIZATION_FAILED'],
-  ['has no leader epochs', 'detection of truncated logs', 0, 'does not offer'],
-])('if the broker %s, %s fails and the exit status is %i', async (flaw, feature, status, seen) => {
-  const result = await checkWith(flaw, sharedKafka, '--topic', topic)
-  const verdicts = { ...(status === 0 && allWork), [feature]: 'fails' }
-  expect(result).toMatchObject({ status, verdicts, stdout: expect.stringContaining('The group was deleted') })
-  expect(result.stdout).toMatch(new RegExp(`^${feature} .*${seen}`, 'm'))
-})
+test.concurrent.each(flaws)(
+  'if the broker %s, %s fails and the exit status is %i',
+  async (flaw, feature, status, seen) => {
+    const result = await checkWith(flaw, sharedKafka, '--topic', topic)
+    const verdicts = { ...(status === 0 && allWork), [feature]: 'fails' }
+    expect(result).toMatchObject({ status, verdicts, stdout: expect.stringContaining('The group was deleted') })
+    expect(result.stdout).toMatch(new RegExp(`^${feature} .*${seen}`, 'm'))
+  },
+)
 
 test('refuses a group with members, one with offsets, and one that it cannot describe', async () => {
   const group = await startGroup({ topics: { 'checked-in-use': 2 } })

@@ -1,6 +1,9 @@
 // @ts-nocheck: kafkajs has no types for its internals.
 'use strict'
-/** A `--config` module that makes a real broker look like one with the flaw that the variable FLAW names. */
+/**
+ * A `--config` module that makes a real broker look like one with the flaw that the variable FLAW names. With the
+ * variable PROXY_PORT, all connections go to that port.
+ */
 const Broker = require('kafkajs/src/broker')
 const apiKeys = require('kafkajs/src/protocol/requests/apiKeys')
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
@@ -29,8 +32,17 @@ const subscribeWith = change =>
 
 const afterSync = action => tamper('syncGroup', send => send().finally(() => setTimeout(action)))
 
+function leaveForOthers(respond) {
+  // Each kafkajs client has its own logger, which tells whose connection a request is on.
+  const joinedBy = new Map()
+  tamper('syncGroup', (send, { memberId }, { rootLogger }) => joinedBy.set(memberId, rootLogger) && send())
+  tamper('leaveGroup', (send, { memberId }, { rootLogger }) =>
+    joinedBy.get(memberId) === rootLogger ? send() : respond(),
+  )
+}
+
 const ofKafka22 = { JoinGroup: 4, SyncGroup: 2, Heartbeat: 2, LeaveGroup: 2 }
-const [illegalGeneration, groupAuthorizationFailed] = [22, 30]
+const [illegalGeneration, invalidSessionTimeout, groupAuthorizationFailed] = [22, 26, 30]
 
 const flaws = {
   'drops claims': () => subscribeWith(({ topics }) => ({ topics })),
@@ -52,14 +64,13 @@ const flaws = {
     offer(versions => {
       for (const [api, maxVersion] of Object.entries(ofKafka22)) versions[apiKeys[api]] = { maxVersion }
     }),
-  'refuses LeaveGroup for others': () => {
-    // Each kafkajs client has its own logger, which tells whose connection a request is on.
-    const joinedBy = new Map()
-    tamper('syncGroup', (send, { memberId }, { rootLogger }) => joinedBy.set(memberId, rootLogger) && send())
-    tamper('leaveGroup', (send, { memberId }, { rootLogger }) =>
-      joinedBy.get(memberId) === rootLogger ? send() : Promise.reject(createErrorFromCode(groupAuthorizationFailed)),
-    )
-  },
+  'refuses LeaveGroup for others': () =>
+    leaveForOthers(() => Promise.reject(createErrorFromCode(groupAuthorizationFailed))),
+  'ignores LeaveGroup for others': () => leaveForOthers(() => ({ members: [] })),
+  'allows no session above 30 s': () =>
+    tamper('joinGroup', (send, { sessionTimeout }) =>
+      sessionTimeout > 30_000 ? Promise.reject(createErrorFromCode(invalidSessionTimeout)) : send(),
+    ),
   'has no leader epochs': () => offer(versions => delete versions[apiKeys.OffsetForLeaderEpoch]),
   'has no DescribeGroups': () => offer(versions => delete versions[apiKeys.DescribeGroups]),
   'answers no JoinGroup': () => tamper('joinGroup', () => new Promise(() => {})),
@@ -77,4 +88,10 @@ const flaws = {
 
 flaws[String(process.env.FLAW)]?.()
 
-module.exports = { brokers: String(process.env.BROKERS).split(',') }
+const openSocket = require('kafkajs/src/network/socketFactory')()
+const port = Number(process.env.PROXY_PORT)
+
+module.exports = {
+  brokers: String(process.env.BROKERS).split(','),
+  ...(port && { socketFactory: options => openSocket({ ...options, port }) }),
+}

@@ -16,7 +16,7 @@ afterEach(() => page?.goto('about:blank').then(() => void server?.kill('SIGKILL'
 /** Starts `lab --group`, and opens its page. */
 async function watch(): Promise<void> {
   const program = ['--require', join(__dirname, 'outage.cjs'), join(__dirname, '../../../dist/tools/main.js'), 'lab']
-  const flags = [...groupFlags(group), '--interval', '500', '--timeout', '120000']
+  const flags = [...groupFlags(group), '--interval', '500']
   server = spawn(process.execPath, [...program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
   await open(/http:\S+/.exec(String(await once(server.stdout!, 'data')))![0])
 }

@@ -2,12 +2,13 @@ import { coordinatorTypes, topicErrors } from '../../cluster/requests'
 import { counted } from '../../report/wording'
 import { now, within } from '../../timing'
 import { GroupConnection } from '../cluster/connection'
-import { clusterError } from '../cluster/failure'
+import { clusterError, rootCause } from '../cluster/failure'
 import { CommandError, UsageError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
 import { type FeatureCheck, handOver, removeCrashed, restartStatic } from './feature-checks'
 import { type Feature, type Finding, fails, lineOf, twoOwners, untested } from './findings'
 import { CheckGroup } from './group'
+import { allowanceFor, isEnough, measureRoundTrip } from './latency'
 import { deleteGroup, hasOffsets, useOf } from './own-group'
 import { mayRead } from './read-permission'
 import { scaleOutAndIn } from './scaling'
@@ -16,7 +17,8 @@ import { findEpochEnd } from './truncation'
 
 /**
  * The time limit for one feature check, or for one step of `scaleOutAndIn`. It is shorter than the members' session
- * timeout of 30 s, so that a check cannot succeed merely because a session has expired.
+ * timeout of 30 s, so that a check cannot succeed merely because a session has expired. A slow link adds the same
+ * allowance to both.
  */
 const featureCheckMs = 20_000
 /**
@@ -26,6 +28,7 @@ const cleanUpMs = 10_000
 const leaveMs = 4000
 
 const noAnswer = 'the broker has not answered'
+const moveCloser = 'run check closer to the cluster'
 
 export interface CheckRequest {
   readonly settings: ConnectionSettings
@@ -35,11 +38,14 @@ export interface CheckRequest {
   /** Aborts the feature checks. The signal's reason is printed for each check that is left. The clean-up still runs. */
   readonly signal: AbortSignal
   print(line: string): void
+  /** Names the step that is running, until the next step or line. */
+  showProgress(step: string): void
 }
 
 /** One run of the command `check`. */
 export class Check {
   private readonly connection: GroupConnection
+  private allowanceMs = 0
 
   constructor(private readonly request: CheckRequest) {
     this.connection = new GroupConnection(request.settings)
@@ -59,15 +65,16 @@ export class Check {
       if (!(await this.ask(() => mayRead(this.connection, topic), `cannot read topic "${topic}"`)))
         throw new CommandError('STICKY_ERR_NO_PERMISSION', `no permission to READ topic "${topic}"`)
       const mayDelete = await this.claimGroup()
+      this.allowanceMs = allowanceFor(await this.ask(() => measureRoundTrip(this.connection)))
       const brokers = counted(this.connection.cluster.brokers.size, 'broker')
       print(`${brokers}, topic ${topic} with ${counted(partitionCount, 'partition')}, group ${settings.groupId}`)
       print('')
-      const group = new CheckGroup(settings, topic, partitionCount)
+      const group = new CheckGroup(settings, topic, partitionCount, this.allowanceMs)
       try {
         return await this.tryFeatures(group)
       } finally {
-        const end = now() + cleanUpMs
-        await within(group.stop(), leaveMs)
+        const end = now() + cleanUpMs + this.allowanceMs
+        await within(group.stop(), leaveMs + this.allowanceMs / 2)
         print('')
         print(mayDelete ? await this.cleanUp(end) : 'The group was not deleted, because it existed before.')
       }
@@ -115,33 +122,43 @@ export class Check {
   /** Runs a request that prepares the feature checks, within `--timeout`. Any failure ends the command. */
   private async ask<Result>(work: () => Promise<Result>, consequence?: string): Promise<Result> {
     try {
-      return await new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(this.connection.run(work), '')
+      return await this.unlessAborted(this.connection.run(work))
     } catch (error) {
       const problem = this.explain(error)
       throw new CommandError('STICKY_ERR_CLUSTER', consequence ? `${consequence}: ${problem}` : problem)
     }
   }
 
+  private unlessAborted<Result>(work: Promise<Result>): Promise<Result> {
+    return new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(work, '')
+  }
+
+  private readonly newLimit = () => new TimeLimit(featureCheckMs + this.allowanceMs, this.request.signal)
+
   private async tryFeatures(group: CheckGroup): Promise<boolean> {
-    const { connection } = this
-    const { topic, signal, print } = this.request
+    const { connection, newLimit, findingOf, ruleOutSlowLink } = this
+    const { topic, print, showProgress } = this.request
     const report = (feature: Feature, finding: Finding) => print(lineOf(feature, finding))
     // The truncation check needs no group, so it runs in parallel with the other checks, however long those take.
     const epochEnd = findEpochEnd(connection, topic, error => this.explain(error))
-    const truncation = new TimeLimit(featureCheckMs, signal)
-      .wait(epochEnd, noAnswer)
-      .catch(error => this.findingOf(error))
+    const truncation = newLimit().wait(epochEnd, noAnswer).catch(findingOf).then(ruleOutSlowLink)
 
-    const newLimit = () => new TimeLimit(featureCheckMs, signal)
-    const { sticky, cooperative } = await scaleOutAndIn(group, newLimit, error => this.findingOf(error))
-    if (sticky.verdict === 'fails' || cooperative.verdict === 'fails') void group.stop()
+    const scaling = await scaleOutAndIn(group, newLimit, findingOf, showProgress)
+    if (scaling.sticky.verdict === 'fails' || scaling.cooperative.verdict === 'fails') void group.stop()
     const warnings = group.takeWarnings()
+    const [sticky, cooperative] = await Promise.all([
+      ruleOutSlowLink(scaling.sticky),
+      ruleOutSlowLink(scaling.cooperative),
+    ])
     report('sticky assignment', { ...sticky, warnings })
     report('cooperative rebalance', { ...cooperative, warnings })
+    showProgress('the hand-over')
     report('hand-over', await this.attempt(group, handOver))
+    showProgress('the removal of a crashed member')
+    const removal = await this.attempt(group, (_, limit) => removeCrashed(group, limit, connection))
     // Static membership is checked last, because a broker that mishandles instance ids can block the group for a whole
     // session timeout.
-    const removal = await this.attempt(group, (_, limit) => removeCrashed(group, limit, connection))
+    showProgress('static membership')
     report('static membership', await this.attempt(group, restartStatic))
     report('removal of a crashed member', removal)
     report('detection of truncated logs', await truncation)
@@ -157,14 +174,34 @@ export class Check {
     const notReady = () => untested(signal.aborted ? String(signal.reason) : 'it needs a working group')
     if (group.running.length === 0) return notReady()
     const { overlaps } = group.owners
-    const finding = await group
-      .settled(new TimeLimit(featureCheckMs, signal))
-      .then(() => check(group, new TimeLimit(featureCheckMs, signal)).catch(error => this.findingOf(error)), notReady)
+    const run = () => check(group, this.newLimit()).catch(this.findingOf).then(this.ruleOutSlowLink)
+    const finding = await group.settled(this.newLimit()).then(run, notReady)
     return { ...(group.owners.overlaps > overlaps ? twoOwners : finding), warnings: group.takeWarnings() }
   }
 
-  private findingOf(error: unknown): Finding {
+  private readonly findingOf = (error: unknown): Finding => {
+    if (this.allowanceMs > 0 && rootCause(error).type === 'INVALID_SESSION_TIMEOUT')
+      return untested(`the broker refuses the session timeout that this slow link needs: ${moveCloser}`)
     return error instanceof Aborted ? untested(error.message) : fails(this.explain(error))
+  }
+
+  /**
+   * Lets a failure count only if the link is as quick as the time limits assume, and makes it `untested` otherwise. Two
+   * owners of one partition always count. Never rejects.
+   */
+  private readonly ruleOutSlowLink = async (finding: Finding): Promise<Finding> => {
+    if (finding.verdict !== 'fails' || finding === twoOwners) return finding
+    // The check's own connection may be blocked by the very request that the broker has ignored.
+    const connection = new GroupConnection(this.request.settings)
+    try {
+      const ms = await this.unlessAborted(connection.run(() => measureRoundTrip(connection)))
+      if (isEnough(this.allowanceMs, ms)) return finding
+      return untested(`${finding.seen}, but a round trip takes ${ms} ms: ${moveCloser}`)
+    } catch (error) {
+      return untested(`${finding.seen}, but the link may be at fault (${this.explain(error)}): run check again`)
+    } finally {
+      connection.close()
+    }
   }
 
   /** Tries to delete the group before the time `end`. Returns a sentence that tells the user the result. */

@@ -1,5 +1,6 @@
 /** The feature checks that run after scaling.ts. Each begins with the members that the previous check left running. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { defaultHandOverMs } from '../../options'
 import { counted } from '../../report/wording'
 import type { GroupConnection } from '../cluster/connection'
 import { type Finding, fails, tooFewPartitions, works } from './findings'
@@ -37,7 +38,8 @@ export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Fin
   try {
     await joined(successor, limit)
     if (successor.assignor.status().handOver !== 'waiting') return fails('the new member did not wait for the old one')
-    const { outcome } = await limit.wait(old.assignor.handOver(), 'the hand-over has not ended')
+    const timeoutMs = defaultHandOverMs + group.allowanceMs
+    const { outcome } = await limit.wait(old.assignor.handOver({ timeoutMs }), 'the hand-over has not ended')
     if (outcome === 'timeout') return fails('the rebalances took longer than handOver() waits by default')
     if (outcome !== 'complete') return fails(`handOver() ended with "${outcome}"`)
   } finally {

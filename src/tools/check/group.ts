@@ -16,6 +16,8 @@ export class CheckGroup {
     private readonly settings: ConnectionSettings,
     private readonly topic: string,
     readonly partitionCount: number,
+    /** The ms that a slow link adds to each timeout (latency.ts). */
+    readonly allowanceMs: number,
   ) {}
 
   get running(): CheckMember[] {
@@ -38,7 +40,7 @@ export class CheckGroup {
   }
 
   connect(options: AssignorOptions = {}): CheckMember {
-    const member = new CheckMember(this.settings, this.topic, options, this.owners, warning =>
+    const member = new CheckMember(this.settings, this.topic, options, this.allowanceMs, this.owners, warning =>
       this.warnings.add(warning),
     )
     this.members.push(member)

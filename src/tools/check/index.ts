@@ -6,17 +6,15 @@ import { printable } from '../printable'
 import { Check } from './check'
 import { fullSize } from './findings'
 
-/**
- * The feature checks are aborted this long after the command's start. With the clean-up, it then takes under a minute.
- */
-const checksEndMs = 44_000
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+const eraseLine = '\r\u001b[K'
 
 const help = `Usage: kafkajs-sticky-assignor check --brokers host:port,… --topic NAME [--group ID] [options]
 
 Runs consumers in a group of their own, and says which features of this package work on the cluster. It writes to no
-topic, commits no offset, prints no record and no secret, and takes under a minute. The exit status is 0 if sticky
-assignment and cooperative rebalancing work and no partition ever has two owners, even if other features fail.
+topic, commits no offset, and prints no record and no secret. It can take minutes if the cluster is far away. The exit
+status is 0 if sticky assignment and cooperative rebalancing work and no partition ever has two owners, even if other
+features fail.
 
 Options:
   --topic NAME              an existing topic with at least ${fullSize} partitions, preferably with records
@@ -34,21 +32,21 @@ export const checkCommand: Command = {
     if (!topic) throw new UsageError('--topic is missing')
     if (!legalName.test(topic)) throw invalidFlag('--topic', 'the name of a topic')
     // Writes are not awaited, so that a closed pipe cannot prevent the clean-up from deleting the group.
-    const print = (line: string) => void io.stdout.write(`${printable(line)}\n`)
+    const { isTTY } = io.stdout
+    const print = (line: string) => void io.stdout.write(`${isTTY ? eraseLine : ''}${printable(line)}\n`)
+    const showProgress = (step: string) => void (isTTY && io.stdout.write(`${eraseLine}checking ${step} …`))
     const ending = new AbortController()
-    const timer = setTimeout(() => ending.abort('the time for the check is up'), checksEndMs)
     const interrupt = () => ending.abort('interrupted')
     try {
       const settings = await connectionSettings({ ...values, group })
       const isGroupNamed = values.group !== undefined
-      const check = new Check({ settings, topic, isGroupNamed, signal: ending.signal, print })
+      const check = new Check({ settings, topic, isGroupNamed, signal: ending.signal, print, showProgress })
       // The listeners stay after the first signal, so that a second signal does not end the clean-up. Under npx, one
       // Ctrl-C arrives twice: from the terminal, and passed on by npx.
       for (const signal of signals) process.on(signal, interrupt)
       print(versions())
       return (await check.run()) ? 0 : 1
     } finally {
-      clearTimeout(timer)
       for (const signal of signals) process.off(signal, interrupt)
     }
   },

@@ -9,14 +9,17 @@ import {
   type PartitionsEvent,
   type RebalanceReport,
 } from '../../index'
+import { defaultTakeOverTimeoutMs } from '../../options'
 import { loadKafkajs } from '../cluster/connection'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'
 import type { ObservedOwners } from './owners'
 
+const kafkajsDefaults = { sessionTimeout: 30_000, rebalanceTimeout: 60_000 }
+
 /**
- * A consumer as an application would create it, with kafkajs' default timeouts. Its topic is paused and it never
- * commits, so it takes part in rebalances, but fetches no record and leaves no offset behind.
+ * A consumer as an application would create it, with the default timeouts plus the allowance for a slow link. Its topic
+ * is paused and it never commits, so it takes part in rebalances, but fetches no record and leaves no offset behind.
  */
 export class CheckMember {
   readonly assignor: Assignor
@@ -38,6 +41,7 @@ export class CheckMember {
     { groupId, client }: ConnectionSettings,
     private readonly topic: string,
     options: AssignorOptions,
+    allowanceMs: number,
     private readonly owners: ObservedOwners,
     onWarning: (warning: string) => void,
   ) {
@@ -48,6 +52,7 @@ export class CheckMember {
     }
     this.assignor = cooperativeStickyAssignor({
       ...options,
+      takeOverTimeoutMs: defaultTakeOverTimeoutMs + allowanceMs,
       onStop: 'leave',
       stateDirectory: false,
       logger: { info() {}, warn, error: warn },
@@ -61,6 +66,8 @@ export class CheckMember {
       {
         groupId,
         partitionAssigners: [this.assignor],
+        sessionTimeout: kafkajsDefaults.sessionTimeout + allowanceMs,
+        rebalanceTimeout: kafkajsDefaults.rebalanceTimeout + allowanceMs,
         allowAutoTopicCreation: false,
         retry: { restartOnFailure: async () => false },
       },

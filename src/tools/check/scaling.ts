@@ -36,11 +36,14 @@ export async function scaleOutAndIn(
   group: CheckGroup,
   newLimit: () => TimeLimit,
   findingOf: (error: unknown) => Finding,
+  showProgress: (step: string) => void,
 ): Promise<{ sticky: Finding; cooperative: Finding }> {
   const { owners } = group
   let sticky: Finding | undefined
   let cooperative: Finding | undefined
+  let step = 0
   for (const { event, fewest } of steps(group)) {
+    showProgress(`rebalances, step ${++step} of ${fullSize + 1}`)
     const before = { moves: owners.moves, rounds: group.roundCount }
     const unsettled = await group.settled(newLimit()).then(
       () => undefined,

@@ -3,7 +3,7 @@ import { now } from '../../timing'
 
 const pollMs = 20
 
-/** Thrown when Ctrl-C or the command's overall time limit ends a wait. It does not mean that the broker has a fault. */
+/** Thrown when a signal, such as that of Ctrl-C, ends a wait. It does not mean that the broker has a fault. */
 export class Aborted extends Error {}
 
 /** Thrown when a `TimeLimit` has run out. The message says what did not happen in time. */

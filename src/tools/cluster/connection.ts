@@ -9,7 +9,7 @@ import { connectionsOf } from '../../kafkajs/sockets/connection'
 import { within } from '../../timing'
 import { CommandError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
-import { clusterError } from './failure'
+import { clusterError, timeoutAdvice } from './failure'
 
 /** Kafka's internal topic in which coordinators store the state and the committed offsets of groups. */
 export const offsetsTopic = '__consumer_offsets'
@@ -63,7 +63,8 @@ export class GroupConnection {
     }
     const { lastFailure } = coordinator
     const why = lastFailure !== earlierFailure ? `: ${clusterError(lastFailure, settings).message}` : ''
-    const message = `no response for group ${JSON.stringify(settings.groupId)} within ${ms} ms${why}`
+    const advice = ms === settings.timeoutMs && !why.endsWith(timeoutAdvice) ? timeoutAdvice : ''
+    const message = `no response for group ${JSON.stringify(settings.groupId)} within ${ms} ms${why}${advice}`
     throw new CommandError('STICKY_ERR_TIMEOUT', message)
   }
 

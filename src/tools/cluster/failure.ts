@@ -13,6 +13,10 @@ interface Failure extends Error {
   readonly broker?: string
 }
 
+/** Ends the message of each failure that a longer `--timeout` may prevent. */
+export const timeoutAdvice = '; if the cluster is slow, raise --timeout'
+const timedOut = `timed out${timeoutAdvice}`
+
 /** Returns the original error. When its retries run out, kafkajs wraps that error in another one, as the `cause`. */
 export function rootCause(thrown: unknown): Failure {
   const error = thrown as Error | undefined
@@ -32,7 +36,7 @@ export function connectionReason(failure: Failure, tls: boolean): string {
   // the socket threw an exception.
   if (/^Failed to connect: /.test(failure.message))
     return 'no socket can be opened: check the TLS key, or socketFactory'
-  return failure.message === 'Connection timeout' ? 'timed out' : code
+  return failure.message === 'Connection timeout' ? timedOut : code
 }
 
 const reasons: Record<string, string> = {
@@ -40,7 +44,7 @@ const reasons: Record<string, string> = {
   ECONNRESET: 'connection reset',
   ENOTFOUND: 'no such host',
   EAI_AGAIN: 'temporary DNS failure',
-  ETIMEDOUT: 'timed out',
+  ETIMEDOUT: timedOut,
   EHOSTUNREACH: 'no route to the host',
   ENETUNREACH: 'no route to its network',
 }
@@ -89,7 +93,7 @@ export function clusterError(thrown: unknown, { client: { ssl, brokers } }: Conn
 
 const explanations = new Map([
   ['KafkaJSServerDoesNotSupportApiKey', 'the broker does not offer the request'],
-  ['KafkaJSRequestTimeoutError', 'the broker did not answer'],
+  ['KafkaJSRequestTimeoutError', `the broker did not answer${timeoutAdvice}`],
   ['KafkaJSConnectionClosedError', 'the connection was closed'],
   ['EmptyResponseError', 'the response is empty'],
 ])

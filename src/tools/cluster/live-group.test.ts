@@ -107,8 +107,14 @@ test('fails with the address of a broker that does not respond', async () => {
     this.failed(new KafkaJSConnectionError('Connection timeout', { broker: 'a:1' }))
     return new Promise<never>(() => {})
   })
-  const message = 'no response for group "g" within 50 ms: broker a:1 cannot be reached: timed out'
+  const message =
+    'no response for group "g" within 50 ms: broker a:1 cannot be reached: timed out; if the cluster is slow, raise --timeout'
   expect((await inspectJson('--timeout 50')).error).toEqual({ code: 'STICKY_ERR_TIMEOUT', message })
+})
+
+test('a timeout without a failed request names the flag too', async () => {
+  responding([stable], { describeGroups: () => new Promise<never>(() => {}) })
+  expect((await inspect('--timeout 50')).stderr).toMatch(/within 50 ms; .* --timeout\n$/)
 })
 
 test.each([
