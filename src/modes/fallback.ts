@@ -69,8 +69,8 @@ export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Re
 }
 
 /**
- * Warns once if the consumer prefers another assigner to this package's `strategies`. The list is not reordered, because
- * in Kafka its order is the user's preference.
+ * Warns once if the consumer prefers another assigner to this package's `strategies`. The list is not reordered,
+ * because in Kafka its order is the user's preference.
  */
 export function warnUnlessFirst(
   [first]: readonly GroupProtocol[],

@@ -89,7 +89,10 @@ export interface FinishedRebalance {
   /** The number of partitions that got a new owner in this round. A partition's first assignment does not count. */
   readonly moved: number
   readonly kept: number
-  /** The lowest `moved` with which any assignment could have balanced the group equally well. */
+  /**
+   * The lowest `moved` with which any assignment could have balanced the group equally well. It shows what `range` and
+   * `roundrobin` move needlessly. The sticky strategies take it from their own plan, so it is no check of those.
+   */
   readonly minimumMoves: number
   /**
    * Milliseconds from the leader's JoinGroup request to the end of this round. If an earlier round revoked the moved

@@ -61,7 +61,7 @@ export class FollowerRejoin {
     return joined
   }
 
-  /** A heartbeat would not do for this question, because a coordinator that is still loading accepts every heartbeat. */
+  /** A heartbeat would not do here, because a coordinator that is still loading accepts every heartbeat. */
   private async isConfirmed(coordinator: Broker, groupId: string, generation: Generation): Promise<boolean> {
     const { generationId, memberId } = generation.joined
     try {

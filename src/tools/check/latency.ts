@@ -26,7 +26,7 @@ export const allowanceFor = (roundTripMs: number): number =>
 export const isEnough = (allowanceMs: number, roundTripMs: number): boolean =>
   roundTripMs <= nearMs + allowanceMs / roundTripsPerStep + toleranceMs
 
-/** The round-trip time to the group's coordinator, in whole ms. It is the best of three, so that a hiccup is ignored. */
+/** The round-trip time to the group's coordinator, in whole ms. It is the best of three, which ignores a hiccup. */
 export function measureRoundTrip({ coordinator }: GroupConnection): Promise<number> {
   return coordinator.sendWithRetries(async broker => {
     const measure = async () => {
