@@ -66,9 +66,16 @@ describe('from afar (needs Java and OpenSSL)', () => {
     expect(result).toMatchObject({ status, verdicts: { ...(status === 0 && allWork), [feature]: 'fails' } })
   })
 
-  test.concurrent('no feature fails if the link slows down during the check', async () => {
+  test.concurrent.each([
+    ['slows down for good', { delayMs: 500 }, Number.POSITIVE_INFINITY],
+    ['stalls until the time of a step is up', { stalled: true }, 21_000],
+  ])('no feature fails if the link %s', async (_, impairment, ms) => {
     const { proxy, child, ended } = await startFrom(0, check)
-    child.stdout!.on('data', text => /cooperative rebalance/.test(text) && (proxy.impairment = { delayMs: 500 }))
+    child.stdout!.on('data', text => {
+      if (!/cooperative rebalance/.test(text)) return
+      proxy.impairment = impairment
+      if (Number.isFinite(ms)) setTimeout(() => (proxy.impairment = {}), ms)
+    })
     const { stdout } = await ended
     expect(stdout).toMatch(/^hand-over +untested .* run check closer/m)
     expect(stdout).not.toContain('fails')

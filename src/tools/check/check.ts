@@ -8,7 +8,7 @@ import type { ConnectionSettings } from '../connection-flags'
 import { type FeatureCheck, handOver, removeCrashed, restartStatic } from './feature-checks'
 import { type Feature, type Finding, fails, lineOf, twoOwners, untested } from './findings'
 import { CheckGroup } from './group'
-import { allowanceFor, isEnough, measureRoundTrip } from './latency'
+import { Latency } from './latency'
 import { deleteGroup, hasOffsets, useOf } from './own-group'
 import { mayRead } from './read-permission'
 import { scaleOutAndIn } from './scaling'
@@ -45,10 +45,11 @@ export interface CheckRequest {
 /** One run of the command `check`. */
 export class Check {
   private readonly connection: GroupConnection
-  private allowanceMs = 0
+  private readonly latency: Latency
 
   constructor(private readonly request: CheckRequest) {
     this.connection = new GroupConnection(request.settings)
+    this.latency = new Latency(this.connection.cluster, request.settings.groupId)
   }
 
   /**
@@ -65,20 +66,22 @@ export class Check {
       if (!(await this.ask(() => mayRead(this.connection, topic), `cannot read topic "${topic}"`)))
         throw new CommandError('STICKY_ERR_NO_PERMISSION', `no permission to READ topic "${topic}"`)
       const mayDelete = await this.claimGroup()
-      this.allowanceMs = allowanceFor(await this.ask(() => measureRoundTrip(this.connection)))
+      await this.ask(() => this.latency.start())
+      const { allowanceMs } = this.latency
       const brokers = counted(this.connection.cluster.brokers.size, 'broker')
       print(`${brokers}, topic ${topic} with ${counted(partitionCount, 'partition')}, group ${settings.groupId}`)
       print('')
-      const group = new CheckGroup(settings, topic, partitionCount, this.allowanceMs)
+      const group = new CheckGroup(settings, topic, partitionCount, allowanceMs)
       try {
         return await this.tryFeatures(group)
       } finally {
-        const end = now() + cleanUpMs + this.allowanceMs
-        await within(group.stop(), leaveMs + this.allowanceMs / 2)
+        const end = now() + cleanUpMs + allowanceMs
+        await within(group.stop(), leaveMs + allowanceMs / 2)
         print('')
         print(mayDelete ? await this.cleanUp(end) : 'The group was not deleted, because it existed before.')
       }
     } finally {
+      this.latency.stop()
       this.connection.close()
     }
   }
@@ -122,34 +125,29 @@ export class Check {
   /** Runs a request that prepares the feature checks, within `--timeout`. Any failure ends the command. */
   private async ask<Result>(work: () => Promise<Result>, consequence?: string): Promise<Result> {
     try {
-      return await this.unlessAborted(this.connection.run(work))
+      return await new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(this.connection.run(work), '')
     } catch (error) {
       const problem = this.explain(error)
       throw new CommandError('STICKY_ERR_CLUSTER', consequence ? `${consequence}: ${problem}` : problem)
     }
   }
 
-  private unlessAborted<Result>(work: Promise<Result>): Promise<Result> {
-    return new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(work, '')
-  }
-
-  private readonly newLimit = () => new TimeLimit(featureCheckMs + this.allowanceMs, this.request.signal)
+  private readonly newLimit = () => new TimeLimit(featureCheckMs + this.latency.allowanceMs, this.request.signal)
 
   private async tryFeatures(group: CheckGroup): Promise<boolean> {
-    const { connection, newLimit, findingOf, ruleOutSlowLink } = this
+    const { connection } = this
     const { topic, print, showProgress } = this.request
     const report = (feature: Feature, finding: Finding) => print(lineOf(feature, finding))
     // The truncation check needs no group, so it runs in parallel with the other checks, however long those take.
     const epochEnd = findEpochEnd(connection, topic, error => this.explain(error))
-    const truncation = newLimit().wait(epochEnd, noAnswer).catch(findingOf).then(ruleOutSlowLink)
+    const truncation = this.judge(limit => limit.wait(epochEnd, noAnswer))
 
-    const scaling = await scaleOutAndIn(group, newLimit, findingOf, showProgress)
+    let lastStep!: TimeLimit
+    const scaling = await scaleOutAndIn(group, () => (lastStep = this.newLimit()), this.findingOf, showProgress)
     if (scaling.sticky.verdict === 'fails' || scaling.cooperative.verdict === 'fails') void group.stop()
     const warnings = group.takeWarnings()
-    const [sticky, cooperative] = await Promise.all([
-      ruleOutSlowLink(scaling.sticky),
-      ruleOutSlowLink(scaling.cooperative),
-    ])
+    const sticky = this.ruleOutSlowLink(scaling.sticky, lastStep)
+    const cooperative = this.ruleOutSlowLink(scaling.cooperative, lastStep)
     report('sticky assignment', { ...sticky, warnings })
     report('cooperative rebalance', { ...cooperative, warnings })
     showProgress('the hand-over')
@@ -174,34 +172,28 @@ export class Check {
     const notReady = () => untested(signal.aborted ? String(signal.reason) : 'it needs a working group')
     if (group.running.length === 0) return notReady()
     const { overlaps } = group.owners
-    const run = () => check(group, this.newLimit()).catch(this.findingOf).then(this.ruleOutSlowLink)
-    const finding = await group.settled(this.newLimit()).then(run, notReady)
+    const finding = await group.settled(this.newLimit()).then(() => this.judge(limit => check(group, limit)), notReady)
     return { ...(group.owners.overlaps > overlaps ? twoOwners : finding), warnings: group.takeWarnings() }
   }
 
+  private async judge(check: (limit: TimeLimit) => Promise<Finding>): Promise<Finding> {
+    const limit = this.newLimit()
+    return this.ruleOutSlowLink(await check(limit).catch(this.findingOf), limit)
+  }
+
   private readonly findingOf = (error: unknown): Finding => {
-    if (this.allowanceMs > 0 && rootCause(error).type === 'INVALID_SESSION_TIMEOUT')
+    if (this.latency.allowanceMs > 0 && rootCause(error).type === 'INVALID_SESSION_TIMEOUT')
       return untested(`the broker refuses the session timeout that this slow link needs: ${moveCloser}`)
     return error instanceof Aborted ? untested(error.message) : fails(this.explain(error))
   }
 
   /**
-   * Lets a failure count only if the link is as quick as the time limits assume, and makes it `untested` otherwise. Two
-   * owners of one partition always count. Never rejects.
+   * Makes a failure `untested` if the link was slower during its step than the time limit allows for. Two owners of one
+   * partition always count as a failure.
    */
-  private readonly ruleOutSlowLink = async (finding: Finding): Promise<Finding> => {
-    if (finding.verdict !== 'fails' || finding === twoOwners) return finding
-    // The check's own connection may be blocked by the very request that the broker has ignored.
-    const connection = new GroupConnection(this.request.settings)
-    try {
-      const ms = await this.unlessAborted(connection.run(() => measureRoundTrip(connection)))
-      if (isEnough(this.allowanceMs, ms)) return finding
-      return untested(`${finding.seen}, but a round trip takes ${ms} ms: ${moveCloser}`)
-    } catch (error) {
-      return untested(`${finding.seen}, but the link may be at fault (${this.explain(error)}): run check again`)
-    } finally {
-      connection.close()
-    }
+  private ruleOutSlowLink(finding: Finding, { startedAt }: TimeLimit): Finding {
+    const ms = finding.verdict === 'fails' && finding !== twoOwners && this.latency.tooSlowSince(startedAt)
+    return ms ? untested(`${finding.seen}, but a round trip took ${ms} ms: ${moveCloser}`) : finding
   }
 
   /** Tries to delete the group before the time `end`. Returns a sentence that tells the user the result. */

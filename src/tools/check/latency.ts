@@ -1,7 +1,11 @@
 /** Keeps `check` from blaming a broker for the time that requests spend on a slow network link. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { unguarded } from '../../background'
+import type { Cluster } from '../../cluster/cluster'
 import { coordinatorTypes } from '../../cluster/requests'
+import { Coordinator } from '../../group/coordinator'
 import { now } from '../../timing'
-import type { GroupConnection } from '../cluster/connection'
 
 /** The time limits need no allowance up to this round-trip time. */
 const nearMs = 100
@@ -18,22 +22,66 @@ const toleranceMs = 150
  */
 const roundTripsPerStep = 60
 
-/** The ms to add to each time limit, and to the members' timeouts, on a link with this round-trip time. */
-export const allowanceFor = (roundTripMs: number): number =>
-  roundTripsPerStep * Math.max(0, Math.min(roundTripMs, farMs) - nearMs)
+const pingGapMs = 250
+/** Every step has this much time to spare for one slow response. */
+const hiccupMs = 1000
 
-/** Whether a feature that works also passes its check, on a link with this round-trip time. */
-export const isEnough = (allowanceMs: number, roundTripMs: number): boolean =>
-  roundTripMs <= nearMs + allowanceMs / roundTripsPerStep + toleranceMs
+/**
+ * Measures the round-trip time to the group's coordinator throughout the check. It has a socket of its own, which a
+ * request that the broker ignores cannot block.
+ */
+export class Latency {
+  /** The round-trip time for which the time limits are made. */
+  private assumedMs = nearMs
+  private readonly pings: { sentAt: number; endedAt?: number }[] = []
+  private readonly coordinator: Coordinator
+  private isStopped = false
 
-/** The round-trip time to the group's coordinator, in whole ms. It is the best of three, which ignores a hiccup. */
-export function measureRoundTrip({ coordinator }: GroupConnection): Promise<number> {
-  return coordinator.sendWithRetries(async broker => {
-    const measure = async () => {
-      const start = now()
-      await broker.findGroupCoordinator({ groupId: coordinator.groupId, coordinatorType: coordinatorTypes.group })
-      return now() - start
+  constructor(cluster: Cluster, groupId: string) {
+    this.coordinator = new Coordinator(cluster, groupId, unguarded)
+    this.coordinator.open(null)
+  }
+
+  /** The ms to add to each time limit, and to the members' timeouts. */
+  get allowanceMs(): number {
+    return roundTripsPerStep * (this.assumedMs - nearMs)
+  }
+
+  /** Sets `allowanceMs` by the quickest of three requests, of which the first also connects. */
+  async start(): Promise<void> {
+    const ms = Math.round(Math.min(await this.ping(), await this.ping(), await this.ping()))
+    this.assumedMs = Math.min(Math.max(nearMs, ms), farMs)
+    void this.keepPinging()
+  }
+
+  stop(): void {
+    this.isStopped = true
+    this.coordinator.close()
+  }
+
+  /** The mean round-trip time in ms since `time`, if that is more than the time limits allow for. */
+  tooSlowSince(time: number): number | undefined {
+    const times = this.pings.flatMap(({ sentAt, endedAt = now() }) => (endedAt > time ? endedAt - sentAt : []))
+    const totalMs = times.reduce((sum, ms) => sum + ms, 0)
+    const isTooSlow = totalMs > times.length * (this.assumedMs + toleranceMs) + hiccupMs
+    return isTooSlow ? Math.round(totalMs / times.length) : undefined
+  }
+
+  private async keepPinging(): Promise<void> {
+    while (!this.isStopped) {
+      const ping: (typeof this.pings)[number] = { sentAt: now() }
+      this.pings.push(ping)
+      // An error response has made the round trip too.
+      await this.ping().catch(() => {})
+      ping.endedAt = now()
+      await sleep(pingGapMs, undefined, { ref: false })
     }
-    return Math.round(Math.min(await measure(), await measure(), await measure()))
-  })
+  }
+
+  private async ping(): Promise<number> {
+    const sentAt = now()
+    const request = { groupId: this.coordinator.groupId, coordinatorType: coordinatorTypes.group }
+    await this.coordinator.sendWithRetries(broker => broker.findGroupCoordinator(request))
+    return now() - sentAt
+  }
 }

@@ -14,21 +14,19 @@ export class TimedOut extends Error {}
  * and `Aborted` once `signal` has aborted.
  */
 export class TimeLimit {
-  private readonly end: number
+  readonly startedAt = now()
 
   constructor(
     private readonly ms: number,
     private readonly signal?: AbortSignal,
-  ) {
-    this.end = now() + ms
-  }
+  ) {}
 
   /** Waits until `isTrue` returns true. If the time runs out, `problem` gives the message of the error. */
   async until(isTrue: () => boolean, problem: () => string): Promise<void> {
     while (true) {
       if (this.signal?.aborted) throw new Aborted(String(this.signal.reason))
       if (isTrue()) return
-      if (now() > this.end) throw new TimedOut(`${problem()} after ${Math.round(this.ms / 1000)} s`)
+      if (now() > this.startedAt + this.ms) throw new TimedOut(`${problem()} after ${Math.round(this.ms / 1000)} s`)
       await sleep(pollMs)
     }
   }
