@@ -183,11 +183,16 @@ const factories: Readonly<Record<string, string>> = {
   roundrobin: 'roundRobinAssignor()',
 }
 
+export const customAssignerAdvice =
+  'Before you replace a custom assigner, read docs/migrating.md#replacing-a-custom-assigner'
+
 /** The advice to log when the coordinator rejects this member for not offering the group's `protocol`. */
-export const adviceFor = (protocol: string): string =>
-  protocol === 'NestReplyPartitionAssigner'
-    ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
-    : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners, after this package's assignor`
+export function adviceFor(protocol: string): string {
+  if (protocol === 'NestReplyPartitionAssigner')
+    return "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
+  if (factories[protocol]) return `add ${factories[protocol]} to its partitionAssigners`
+  return `add an assigner of that name to its partitionAssigners, after this package's assignor. ${customAssignerAdvice}`
+}
 
 /** The leader's planning strategy. For kafkajs' default protocol it is `sticky`, as kafkajs accepts any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))

@@ -1,4 +1,5 @@
 import type { GroupProtocol } from '../cluster/requests'
+import { customAssignerAdvice } from '../group/subscription'
 import { parseSwitch } from '../option-checks'
 import { type AssignorOptions, ownLoopOptions } from '../options'
 import { environment } from '../permissions'
@@ -7,8 +8,6 @@ import type { Reporter } from '../report/reporter'
 
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
-
-const customAssignerGuide = '"Replacing a custom assigner" in docs/migrating.md'
 
 /**
  * Why kafkajs runs its own consume loop. `custom-assigner` and `internals` may be detected only in `consumer.run()`.
@@ -79,11 +78,10 @@ export function warnUnlessFirst(
 ): void {
   if (!first || strategies.includes(first.name)) return
   const effect = first.name === stockName ? 'counts no moves' : 'assigns no partitions'
-  const guide = first.name === stockName ? '' : `; see ${customAssignerGuide}`
   reporter.warnOnce(
     'assignor-not-first',
     { assigner: first.name },
-    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first${guide}`,
+    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first. ${customAssignerAdvice}`,
   )
 }
 
@@ -93,7 +91,7 @@ export function logRefusedProtocols(protocols: readonly GroupProtocol[], reporte
   reporter.error(
     'protocol-refused',
     { memberProtocols },
-    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. In a NestJS ClientKafka, remove partitionAssigners instead`,
+    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. ${customAssignerAdvice}. In a NestJS ClientKafka, remove partitionAssigners instead`,
   )
 }
 
@@ -102,7 +100,7 @@ function explain(fallback: Exclude<Fallback, { reason: 'option' }>): string {
     case 'environment':
       return `${plansOnlyVariable} is set`
     case 'custom-assigner':
-      return `partitionAssigners lists the custom assigner ${fallback.assigner}. To replace that assigner, see ${customAssignerGuide}`
+      return `partitionAssigners lists the custom assigner ${fallback.assigner}. ${customAssignerAdvice}`
     case 'internals':
       return `Missing kafkajs internals: ${fallback.missing}. Use kafkajs 2.2, bundle it together with this package or bundle neither, and do not mangle property names`
   }
