@@ -95,3 +95,13 @@ test('while it loads, the coordinator accepts a heartbeat, and tells a member th
   group.sync({ ...member.last, assignments: new Map() }, ({ error }) => answers.push(error))
   assert.deepEqual(answers, [0, errors.rebalanceInProgress])
 })
+
+test('a SyncGroup that waits behind another on its connection is answered when a new rebalance begins', async () => {
+  const [, follower] = [join('a', offer('x')), join('b', offer('x'))]
+  await advance(10)
+  const request = { ...follower.last, assignments: new Map() }
+  const answers: number[] = []
+  group.sync(request, () => group.sync(request, ({ error }) => answers.push(error)))
+  join('c', offer('x'))
+  assert.deepEqual(answers, [errors.rebalanceInProgress])
+})

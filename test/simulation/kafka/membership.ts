@@ -246,14 +246,16 @@ export abstract class Membership {
   private changed(reason: string) {
     if (this.state !== 'preparing') {
       this.log(`rebalance after generation ${this.generation}: ${reason}`)
-      for (const member of this.state === 'completing' ? this.all : []) {
-        member.assignment = noBytes
-        this.syncs.answer(member.id, { error: errors.rebalanceInProgress, assignment: noBytes })
-      }
+      const syncing = this.state === 'completing' ? this.all : []
       this.isGathering = this.state === 'empty'
       this.state = 'preparing'
       if (this.isGathering) this.gather(this.rebalanceTimeout)
       else this.limitPhase(() => this.nextGeneration())
+      // The answers come last, because each makes the broker read the next request of its connection at once.
+      for (const member of syncing) {
+        member.assignment = noBytes
+        this.syncs.answer(member.id, { error: errors.rebalanceInProgress, assignment: noBytes })
+      }
     }
     if (!this.isGathering && this.issuedIds.size === 0 && this.all.every(m => this.joins.has(m.id)))
       this.nextGeneration()
