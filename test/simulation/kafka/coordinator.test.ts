@@ -96,12 +96,14 @@ test('while it loads, the coordinator accepts a heartbeat, and tells a member th
   assert.deepEqual(answers, [0, errors.rebalanceInProgress])
 })
 
-test('a SyncGroup that waits behind another on its connection is answered when a new rebalance begins', async () => {
-  const [, follower] = [join('a', offer('x')), join('b', offer('x'))]
-  await advance(10)
-  const request = { ...follower.last, assignments: new Map() }
-  const answers: number[] = []
-  group.sync(request, () => group.sync(request, ({ error }) => answers.push(error)))
-  join('c', offer('x'))
-  assert.deepEqual(answers, [errors.rebalanceInProgress])
-})
+const interruptions = { 'a new rebalance': () => join('c', offer('x')), 'a failover': () => group.failOver(100) }
+for (const [name, interrupt] of Object.entries(interruptions))
+  test(`a SyncGroup that waits behind another on its connection is answered at ${name}`, async () => {
+    const [, follower] = [join('a', offer('x')), join('b', offer('x'))]
+    await advance(10)
+    const request = { ...follower.last, assignments: new Map() }
+    const answers: number[] = []
+    group.sync(request, () => group.sync(request, ({ error }) => answers.push(error)))
+    interrupt()
+    assert.deepEqual(answers, [errors.rebalanceInProgress])
+  })

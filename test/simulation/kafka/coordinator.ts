@@ -41,8 +41,8 @@ export class Coordinator extends Membership {
 
   /** Called when the broker stops being the coordinator. Held JoinGroup and SyncGroup requests get NOT_COORDINATOR. */
   end() {
-    this.dissolve(errors.notCoordinator)
     this.loading = true
+    this.dissolve(errors.notCoordinator)
     this.observer?.coordinatorChanged?.(false)
   }
 
