@@ -9,13 +9,13 @@ export type Steps<Target> = { readonly [Name in keyof Target]?: Step<Target[Name
 type AnyMethod = (...args: unknown[]) => unknown
 
 /** Replaces a method of one object by `steps`, of which the first is called first. Undefined steps are left out. */
-export function wrap<Target, Name extends keyof Target>(
-  target: Target,
+export function wrap<Target extends object, Name extends keyof Target>(
+  target: Target | undefined,
   name: Name,
   steps: readonly (Step<Target[Name]> | undefined)[],
 ): void {
   const present = steps.filter(Boolean) as AnyMethod[]
-  if (present.length === 0 || !target[name]) return
+  if (present.length === 0 || !target?.[name]) return
   const original = (target[name] as AnyMethod).bind(target)
   target[name] = present.reduceRight((next, step) => step.bind(undefined, next), original) as Target[Name]
 }

@@ -3,23 +3,19 @@
 import markdownTable from 'markdown-table'
 import { root } from '../support/root'
 import { range, sleep, sum, topic } from './differential/helpers'
-import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne } from './differential/maintenance'
+import {
+  costOf,
+  grow,
+  type Maintenance,
+  moveAtOnce,
+  moveOneByOne,
+  moveWithStaleMetadata,
+} from './differential/maintenance'
 import { Testbed } from './differential/testbed'
 import type { Assigner } from './driver/service'
 import { modulesOf } from './runner/execute'
 
 const modules = modulesOf(process.argv[2] ?? root)
-const seeds = range(10, 1)
-
-const moveWithStaleMetadata: Maintenance = async sim => {
-  const { cluster } = sim
-  const { publish } = cluster
-  cluster.publish = () => {}
-  sim.reassign(sim.partition(sim.services.at(-1)!.assigned[0]))
-  await sleep(3000)
-  cluster.publish = publish
-  cluster.publish()
-}
 
 const restartBrokers: Maintenance = async ({ cluster }) => {
   for (const { id } of cluster.brokers) {
@@ -30,14 +26,13 @@ const restartBrokers: Maintenance = async ({ cluster }) => {
   }
 }
 
-const cases: [name: string, maintenance: Maintenance, loadMs?: number][] = [
+const cases: [name: string, maintenance: Maintenance, loadMs?: number, runs?: number][] = [
   ['partitions move one by one', moveOneByOne],
-  ['the same, with a load of 4 s', moveOneByOne, 4000],
   ['all partitions move at once, with a load of 4 s', moveAtOnce, 4000],
   ["a follower's partition moves, and metadata are stale for 3 s", moveWithStaleMetadata],
   ['the topic grows', grow],
-  ['the same, with a load of 4 s', grow, 4000],
-  ['the brokers restart one by one', restartBrokers],
+  // These waits vary widely between runs.
+  ['the brokers restart one by one (100 runs)', restartBrokers, 0, 100],
 ]
 
 /** Starts a pod that loads state in `onPartitionsAssigned`. With stock kafkajs, it pauses at GROUP_JOIN to do so. */
@@ -57,9 +52,9 @@ async function play(sim: Testbed, maintenance: Maintenance, loadMs: number) {
   return costOf(sim, maintenance)
 }
 
-async function measure(assigner: Assigner, maintenance: Maintenance, loadMs = 0): Promise<string[]> {
+async function measure(assigner: Assigner, maintenance: Maintenance, loadMs = 0, runs = 10): Promise<string[]> {
   const costs: Awaited<ReturnType<typeof costOf>>[] = []
-  for (const seed of seeds) {
+  for (const seed of range(runs, 1)) {
     const sim = new Testbed({ brokers: 3, partitions: 30 }, { seed, assigner, modules })
     costs.push(await sim.run(play(sim, maintenance, loadMs)))
   }

@@ -11,7 +11,8 @@ function start() {
   const onPartitionsAssigned = jest.fn()
   const { group, broker } = fakeGroup({ onRebalance: report => reports.push(report), onPartitionsAssigned })
   broker.syncGroup.mockResolvedValue(synced(t(0)))
-  const member = new PlansOnlyMember(group, new FetchGate(), { joining() {}, refused() {}, started() {}, ended() {} })
+  const listener = { joining() {}, refused() {}, synced() {}, started() {}, ended() {} }
+  const member = new PlansOnlyMember(group, new FetchGate(), listener)
   const coordinator = member.observe(broker as unknown as Broker)
   async function roundLedBy(leaderId: string) {
     broker.joinGroup.mockResolvedValue({ ...joined, leaderId })

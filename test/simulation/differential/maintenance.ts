@@ -15,6 +15,17 @@ export const moveAtOnce: Maintenance = async sim => {
   for (const partition of sim.cluster.partitions) sim.reassign(partition)
 }
 
+/** Moves a partition of the last pod. For `ms`, the metadata still name its former broker. */
+export async function moveWithStaleMetadata(sim: Testbed, ms = 3000) {
+  const { cluster } = sim
+  const { publish } = cluster
+  cluster.publish = () => {}
+  sim.reassign(sim.partition(sim.services.at(-1)!.assigned[0]))
+  await sleep(ms)
+  cluster.publish = publish
+  cluster.publish()
+}
+
 /** Adds six partitions, and waits for longer than kafkajs' default `metadataMaxAge`. */
 export const grow: Maintenance = sim => {
   sim.createTopic(topic, sim.cluster.partitions.length + 6)

@@ -3,7 +3,7 @@
 
 import type { Violation } from '../../support/checker'
 import type { ConsumerEvent, Payloads } from '../driver/events'
-import { type Assigner, type RunOptions, Service, type ServiceOptions } from '../driver/service'
+import { type Assigner, joinInFetchLine, type RunOptions, Service, type ServiceOptions } from '../driver/service'
 import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { Partition } from '../kafka/cluster'
 import type { BatchOptions } from '../kafka/log'
@@ -101,6 +101,10 @@ export class Testbed extends Simulation {
   get joins() {
     return this.emitted('GROUP_JOIN').length
   }
+  /** How often kafkajs has joined from within a fetch, because a topic had grown. */
+  get joinsInFetches() {
+    return this.services.flatMap(({ lines }) => lines).filter(({ message }) => message === joinInFetchLine).length
+  }
   get members() {
     return this.group.all.length
   }
@@ -157,11 +161,20 @@ export class Testbed extends Simulation {
     this.cluster.start(1)
   }
 
-  /** Moves a partition off its broker. kafkajs then joins from within that broker's fetch, while the others go on. */
+  /** Moves a partition off its broker. That broker then refuses to serve the partition. */
   reassign(partition: Partition) {
     const next = (partition.leader % this.cluster.brokers.length) + 1
     partition.replicas.splice(0, partition.replicas.length, next)
     this.cluster.moveLeader(partition, next)
+  }
+
+  /**
+   * Adds a partition to each topic, and makes the owners of `moving` notice that at once, by reassigning those
+   * partitions. kafkajs then joins from within the fetches of their former brokers, while its other fetches go on.
+   */
+  growTopics(...moving: Partition[]) {
+    for (const partition of moving) this.reassign(partition)
+    for (const [name, { length }] of this.cluster.topics) this.createTopic(name, length + 1)
   }
 
   /** Holds the next response on a connection back for `ms`. */

@@ -52,7 +52,7 @@ export class Cluster {
   /** By transactional id: the offsets that an open transaction has sent. They take effect after it commits. */
   readonly transactions = new Map<string, TopicOffsets[]>()
   /** Tests set an error code here so brokers reject that kind of request. `group` means all coordinator requests. */
-  refusals = { fetch: 0, commit: 0, join: 0, sync: 0, heartbeat: 0, group: 0, authentication: 0 }
+  refusals = { fetch: 0, commit: 0, join: 0, heartbeat: 0, group: 0, authentication: 0 }
   /** Until this virtual time the coordinator delays its Heartbeat responses. This simulates a slow coordinator. */
   heartbeatsWaitUntil = 0
   /** A SASL session's lifetime in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
@@ -67,6 +67,8 @@ export class Cluster {
   distortGroup?: <Group extends { members: object[] }>(group: Group) => Group
   /** Changes each partition of a Fetch response, as Apache Kafka never would. Returning null leaves it out. */
   distortFetch?: ((partition: FetchedPartition, broker: Broker) => FetchedPartition | null) | undefined
+  /** The error of a Fetch at a broker that has no replica of the partition. Kafka 2.4 gives REPLICA_NOT_AVAILABLE. */
+  noReplicaError = errors.notLeader
   /** Whether brokers respond to a Fetch at once, whatever its `maxWait`. */
   ignoresMaxWait = false
   /** Whether brokers offer OffsetForLeaderEpoch, as Kafka does since 2.3. */

@@ -53,7 +53,7 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
     // Since Fetch v11 a follower serves any consumer, even one without a rack. So a broker that has a replica of the
     // partition returns records instead of NOT_LEADER_OR_FOLLOWER.
     const mayServe = refused === errors.notLeader && partition.replicas.includes(broker.id)
-    if (refused && !mayServe) return { error: refused }
+    if (refused && !mayServe) return { error: refused === errors.notLeader ? cluster.noReplicaError : refused }
     const end = cluster.endAt(partition, broker.id)
     if (offset > end || offset < partition.start) return { end, error: errors.offsetOutOfRange }
     const nearer = refused || !rack || rack === broker.rack ? [] : cluster.liveBrokers().filter(b => b.rack === rack)

@@ -122,6 +122,7 @@ export const errors = {
   unknownTopicOrPartition: 3,
   leaderNotAvailable: 5,
   notLeader: 6,
+  replicaNotAvailable: 9,
   loadInProgress: 14,
   coordinatorNotAvailable: 15,
   notCoordinator: 16,

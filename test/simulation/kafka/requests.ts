@@ -103,7 +103,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
       log(`generation ${request.generation}: ${partitionsOf(response.assignment).join(' ')}`, response.error)
       respond(response)
     }
-    const error = cluster.groupError(broker) || cluster.refusals.sync
+    const error = cluster.groupError(broker)
     if (error) synced({ error, assignment: noBytes })
     else cluster.group.sync({ ...request, assignments }, synced)
   },

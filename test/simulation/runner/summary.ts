@@ -4,7 +4,7 @@ import { isOurs, type Result, type Task } from './tasks'
 /** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
 export class Summary {
   runs = 0
-  total = { hours: 0, events: 0, records: 0, removals: 0, loneSyncs: 0, moves: 0 }
+  total = { hours: 0, events: 0, records: 0, removals: 0, joinsInFetches: 0, moves: 0 }
   /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
   violations: Record<string, Record<string, string>> = {}
   /** How many runs showed each allowed difference from stock kafkajs. */
@@ -22,11 +22,11 @@ export class Summary {
   }
 
   toString() {
-    const { hours, events, records, removals, loneSyncs, moves } = this.total
+    const { hours, events, records, removals, joinsInFetches, moves } = this.total
     const lines = [`${this.runs} runs, ${hours.toFixed(2)} virtual hours, ${events} events, ${records} records`]
     if (moves > 0) lines[0] += `, ${moves} moves`
     if (removals > 0) lines[0] += `, ${removals} dead members removed`
-    if (loneSyncs > 0) lines[0] += `, ${loneSyncs} SyncGroups without a JoinGroup`
+    if (joinsInFetches > 0) lines[0] += `, ${joinsInFetches} joins from within a fetch`
     const allowed = Object.entries(this.allowed).map(([name, runs]) => `${name} ${runs}`)
     if (allowed.length > 0) lines.push(`  allowed differences: ${allowed.sort().join(', ')}`)
     for (const [kind, texts] of Object.entries(this.violations)) {

@@ -33,11 +33,11 @@ const exitsOf = (sim: Testbed) => sim.emitted('CRASH').flatMap(({ restart, error
 
 type Trouble = (sim: Testbed) => Promise<unknown>
 
-const reassignments: Trouble = async sim => {
+const growth: Trouble = async sim => {
   const { random, partitions } = sim.cluster
   for (const _ of range(12)) {
     await sleep(random.between(1000, 15_000))
-    sim.reassign(random.pick(partitions))
+    sim.growTopics(random.pick(partitions))
   }
 }
 
@@ -53,8 +53,8 @@ const freezes: Trouble = async sim => {
 }
 
 const troubles: Record<string, Trouble> = {
-  reassignments,
-  'freezes and reassignments': sim => Promise.all([reassignments(sim), freezes(sim)]),
+  'the topic grows': growth,
+  'the topic grows and pods freeze': sim => Promise.all([growth(sim), freezes(sim)]),
 }
 
 /** `stored` matches one line for each order. `counted` has the `count` of a partition's orders up to an `offset`. */
@@ -78,6 +78,7 @@ const staysRight =
     await sleep(90_000)
     const lines = pods.lines()
     const counts = lines.flatMap<Record<string, string>>(line => counted.exec(line)?.groups ?? [])
+    sim.expect({ joinsInFetches: joins => joins > 0 })
     sim.check('exits', exitsOf(sim), [])
     sim.check('lost', sim.sent - lines.filter(line => stored.test(line)).length, 0)
     sim.check(
@@ -106,13 +107,13 @@ const loadsOnceAfterRevocation: Script = async testbed => {
   await sleep(100)
   sim.send(1, 500)
   pods.start()
+  pods.start()
   await sleep(100)
-  sim.reassign(sim.partition(0))
-  sim.cluster.publish(0)
+  sim.growTopics(sim.partition(0))
   await sleep(300_000)
   sim.check('loads', pods.calls.filter(call => call === 'readFile').length, below(20))
-  // The duplicates show that both pods have got the batch.
-  sim.expect({ crashes: 0, duplicates: 500, unhandled: 0 })
+  // The duplicates show that two pods have got the batch.
+  sim.expect({ crashes: 0, duplicates: 500, unhandled: 0, joinsInFetches: joins => joins > 0 })
 }
 
 /**
@@ -131,7 +132,7 @@ const joins =
     await sleep(20_000)
     sim.send()
     await sleep(100)
-    sim.reassign(payments)
+    sim.growTopics(payments)
     await sleep(2000)
     sim.send()
     await sleep(20_000)
@@ -142,7 +143,7 @@ const joins =
       pods.lines(),
       paid.map(order => `order ${order} is paid`),
     )
-    sim.expect({ committed: [2, 2] })
+    sim.expect({ committed: [2, -1, 2, -1], joinsInFetches: plansOnly ? 1 : 0 })
   }
 
 const joinExitsAfterRemoval: Script = async testbed => {
@@ -161,13 +162,13 @@ const joinExitsAfterRemoval: Script = async testbed => {
 
 const scripts: Scripts = {
   'cache.js does not load a revoked partition anew for each record': loadsOnceAfterRevocation,
-  'join.js misses a pair in a reassignment': joins(true, ['0-1']),
+  'join.js misses a pair when its topics grow': joins(true, ['0-1']),
   'join.js exits when its commit is refused after a lost session': joinExitsAfterRemoval,
-  'join.js misses no pair in a reassignment while the switch is off': joins(false, ['0-0', '0-1']),
+  'join.js misses no pair when its topics grow while the switch is off': joins(false, ['0-0', '0-1']),
 }
 for (const example of examples)
   for (const [name, trouble] of Object.entries(troubles))
-    scripts[`${example.file} stays up and counts each order once in ${name}`] = staysRight(example, trouble)
+    scripts[`${example.file} stays up and counts each order once while ${name}`] = staysRight(example, trouble)
 
 export default Object.fromEntries(
   Object.entries(scripts).map(([name, script]) => [`emergency switch: ${name}`, withoutStock(script)]),

@@ -236,7 +236,7 @@ const responseIsLost =
   }
 
 /** No round fails. The only pod joins from within the fetches of these partitions, ten times. */
-const partitionsAreReassigned =
+const topicGrows =
   (ids: number[]): Script =>
   async testbed => {
     const sim = testbed({ ...cluster, brokers: 6, partitions: 6, latency: 5 })
@@ -245,13 +245,13 @@ const partitionsAreReassigned =
     await start()
     for (const _ of range(10)) {
       await sleep(10_000 + Math.random() * 1000)
-      for (const id of ids) sim.reassign(sim.partition(id))
+      sim.growTopics(...ids.map(id => sim.partition(id)))
     }
     await sleep(10_000).then(end)
     // Of two rounds at once, the second can outdate the assignment of the first.
     if (ids.length === 1) sim.check('outdatedCalls', counts.outdatedCalls, 0)
     sim.check('assignedTwice', counts.assignedTwice, 0)
-    sim.expect({ crashes: 0 })
+    sim.expect({ crashes: 0, joinsInFetches: joins => (ids.length === 1 ? joins >= 10 : joins > 10) })
   }
 
 /** Counts the Fetch requests from the only pod's JoinGroup to its SyncGroup, which includes the time to plan. */
@@ -266,11 +266,11 @@ const fetchesInRounds: Script = async testbed => {
     if (api === 'Fetch' && isInRound) fetches++
   }
   for (const _ of range(5)) {
-    sim.reassign(sim.partition(0))
+    sim.growTopics(sim.partition(0))
     await sleep(4000 + Math.random() * 1000)
   }
   sim.check('fetches', fetches, 0)
-  sim.expect({ joins: joins => joins > 5 })
+  sim.expect({ joins: joins => joins > 5, joinsInFetches: joins => joins >= 5 })
 }
 
 const coordinatorLoadsAtSync: Script = async testbed => {
@@ -338,8 +338,8 @@ const scripts: Scripts = {
   'a removed member that fails to join takes no lock': removedMemberFailsToJoin,
   'a leader whose SyncGroup response is lost takes no lock': responseIsLost('SyncGroup', 'leader'),
   'a follower whose JoinGroup response is lost takes no lock': responseIsLost('JoinGroup', 'follower'),
-  'no outdated assignment is loaded when a partition changes its broker': partitionsAreReassigned([0]),
-  'nothing is assigned twice when three partitions change their brokers': partitionsAreReassigned([0, 2, 4]),
+  'no outdated assignment is loaded when the topic grows': topicGrows([0]),
+  'nothing is assigned twice when several fetchers find that the topic has grown': topicGrows([0, 2, 4]),
   'nothing is fetched while the partitions are revoked': withoutStock(fetchesInRounds),
 }
 

@@ -1,26 +1,27 @@
-// The plain assigner beside stock kafkajs, with default options, while partitions move to other brokers. kafkajs then
-// joins again from within a fetch. docs/maintainers/plans-only.md says when that starts a rebalance.
-import type { PartitionAssigner } from 'kafkajs'
+// The plain assigner, with default options, while partitions move to other brokers and topics grow. Stock kafkajs joins
+// from within a fetch in both cases, and the plain assigner only in the second (docs/maintainers/plans-only.md).
 import type { AssignorOptions, RebalanceReport } from '../../../../src'
 import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { atMost, range, sleep } from '../helpers'
-import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne } from '../maintenance'
+import { at, atMost, below, range, sleep, topic } from '../helpers'
+import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne, moveWithStaleMetadata } from '../maintenance'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
-const plain = { assignor: { plansOnly: true } }
-const cluster: Setup = {
-  brokers: 3,
-  partitions: 6,
-  assigner: 'sticky',
+const plainWith = (assignor: AssignorOptions) => ({ assignor: { plansOnly: true, ...assignor } })
+const plain = plainWith({})
+const cluster: Setup = { brokers: 3, partitions: 6, assigner: 'sticky' }
+const withJoins: Setup = {
+  ...cluster,
   breaks: { repeatedWithoutCause: "kafkajs' loop repeats records when it joins from within a fetch" },
 }
+const startingTogether: Setup = { ...cluster, partitions: 12, initialDelay: 3000 }
+const some = (count: number) => count > 0
 
 const costsAsWithStock =
   (pods: number, maintenance: Maintenance): Script =>
   async testbed => {
-    const sim = testbed({ ...cluster, partitions: 3 * pods, initialDelay: 3000 })
+    const sim = testbed({ ...withJoins, partitions: 3 * pods, initialDelay: 3000 })
     await Promise.all(range(pods).map(() => sim.start({}, plain)))
     const { rebalances, meanWaitMs } = await costOf(sim, maintenance)
     sim.check('rebalances', rebalances, atMost(1.5, 2))
@@ -54,6 +55,12 @@ async function startPair(sim: Testbed, options: ServiceOptions = plain, ofFollow
       sim.cluster.publish(0)
       return sleep(20_000)
     },
+    /** Makes the follower join from within a fetch, and gives the group time to settle. */
+    async growTopic() {
+      sim.growTopics(sim.partition(follower.assigned[0]))
+      await sleep(20_000)
+      sim.expect({ joinsInFetches: some })
+    },
     async expectAllHandled() {
       end()
       await sleep(30_000)
@@ -62,39 +69,179 @@ async function startPair(sim: Testbed, options: ServiceOptions = plain, ofFollow
   }
 }
 
-const keepsGeneration =
-  (options: ServiceOptions): Script =>
-  async testbed => {
+const nobodyJoins = (options: ServiceOptions, noReplicaError = errors.notLeader) =>
+  withoutStock(async testbed => {
     const sim = testbed(cluster)
-    const { follower, move, rebalances, expectAllHandled } = await startPair(sim, options)
-    const since = sim.now
-    await move()
+    sim.cluster.noReplicaError = noReplicaError
+    const { move, rebalances, expectAllHandled } = await startPair(sim, options)
+    const { joins } = sim
+    await moveOneByOne(sim)
     await move(3)
-    sim.check('joins of the follower', follower.emitted('GROUP_JOIN', since).length, joins => joins >= 2)
-    sim.check('rebalances', rebalances(), 0)
     await expectAllHandled()
+    sim.check(
+      'pods that have met a former leader',
+      sim.services.filter(pod => pod.hasLogged(/Response Fetch/)).length,
+      2,
+    )
+    sim.check('rebalances', rebalances(), 0)
+    sim.expect({ joins, duplicates: 0 })
+  })
+
+async function expectNoCost(sim: Testbed, stored: Set<string>) {
+  await sleep(15_000)
+  const { rebalances, joins } = await costOf(sim, moveOneByOne)
+  sim.check('lost', sim.sent - stored.size, 0)
+  sim.check('rebalances', rebalances, 0)
+  sim.check('joins', joins, 0)
+  sim.expect({ duplicates: 0, crashes: 0 })
+}
+
+/** The handler ignores a record while its state is not loaded. */
+const loadsState: Script = async testbed => {
+  const sim = testbed(startingTogether)
+  const stored = new Set<string>()
+  for (const _ of range(4)) {
+    let isLoaded = false
+    const onPartitionsRevoked = () => void (isLoaded = false)
+    const onPartitionsAssigned = () => sleep(1000).then(() => (isLoaded = true))
+    const pod = sim.service(plainWith({ onPartitionsRevoked, onPartitionsAssigned }))
+    void pod.start({ eachMessage: each => isLoaded && stored.add(`${each.partition},${each.message.offset}`) })
+  }
+  await expectNoCost(sim, stored)
+}
+
+/** Writes and commits every 5 s. When it gets partitions, it drops its buffer, and expects those records again. */
+const dropsBuffer: Script = async testbed => {
+  const sim = testbed(startingTogether)
+  const stored = new Set<string>()
+  for (const _ of range(4)) {
+    const buffer: [number, number][] = []
+    const pod = sim.service(plainWith({ onPartitionsAssigned: () => void buffer.splice(0) }))
+    setInterval(() => {
+      const offsets = [...new Map(buffer)].map(([id, offset]) => at(offset + 1, id))
+      for (const each of buffer.splice(0)) stored.add(each.join())
+      if (offsets.length > 0) pod.consumer.commitOffsets(offsets).catch(() => {})
+    }, 5000)
+    void pod.start({
+      autoCommit: false,
+      eachMessage: each => buffer.push([each.partition, Number(each.message.offset)]),
+    })
+  }
+  await expectNoCost(sim, stored)
+}
+
+/** A pod joins as the topic grows, so that each of the leader's fetchers joins, all in one generation. */
+const reportsOnce: Script = async testbed => {
+  const sim = testbed(startingTogether)
+  let counted = 0
+  const options = plainWith({ onRebalance: ({ countedMoves }) => void (counted += countedMoves) })
+  const start = () => sim.start({}, { ...options, metadataMaxAge: 4000 })
+  await Promise.all(range(3).map(start))
+  await sleep(20_000)
+  void start()
+  await sleep(100)
+  sim.createTopic(topic, 13)
+  await sleep(60_000)
+  const lines = sim.services.flatMap(pod => pod.lines).filter(({ event }) => event === 'rebalance')
+  sim.check('repeated lines', lines.length - new Set(lines.map(line => line.generation)).size, 0)
+  sim.check('counted', counted, 3)
+  sim.expect({ joinsInFetches: some })
+}
+
+/** The topic comes back on other brokers, with more records than before. Afterwards, moves cause no join again. */
+const topicIsRecreated =
+  (asItIsDeleted?: (sim: Testbed) => unknown): Script =>
+  async testbed => {
+    const sim = testbed({ ...withJoins, records: 20, initialDelay: 3000 })
+    await Promise.all(range(3).map(() => sim.start({}, plain)))
+    await sleep(21_000)
+    const leaders = sim.cluster.partitions.map(({ leader }) => leader)
+    await asItIsDeleted?.(sim)
+    sim.recorder.topicDeleted(topic)
+    sim.cluster.deleteTopic(topic)
+    sim.cluster.publish(0)
+    await sleep(2500)
+    sim.cluster.grow(topic, leaders.length)
+    sim.recorder.topicCreated(topic)
+    for (const each of sim.cluster.partitions) sim.reassign(Object.assign(each, { leader: leaders[each.id]! }))
+    sim.handled.length = 0
+    sim.fill(30)
+    await sleep(90_000)
+    sim.expect({ unhandled: atMost(1) })
+    const { joins } = await costOf(sim, moveOneByOne)
+    sim.check('joins in later moves', joins, ours => ours === 0)
   }
 
-/** Without traffic, no commit fails while the coordinator loads. Failing commits crash stock kafkajs too. */
-const coordinatorLoads =
-  (syncError: number, broker: number): Script =>
+/** The brokers give up the partitions before the metadata lack the topic. So no Fetch finds the topic missing. */
+const giveUpPartitions = (sim: Testbed) => moveAtOnce(sim).then(() => sim.cluster.publish(0))
+
+/** The former leaders go on serving fetches, so only the ListOffsets after the next rebalance meets them. */
+const leadersChangeBeforeFirstCommit =
+  (unsureMs: number): Script =>
   async testbed => {
-    const sim = testbed(cluster)
-    sim.group.syncErrorWhileLoading = syncError
-    const { move, expectAllHandled } = await startPair(sim)
-    await expectAllHandled()
-    sim.cluster.moveCoordinator(broker, 16_000)
-    await move()
+    const sim = testbed(startingTogether)
+    const start = () => sim.start({}, { ...plain, fromBeginning: false })
+    await Promise.all(range(3).map(start))
+    await sleep(10_000)
+    const { generation } = sim.group
+    for (const each of sim.cluster.partitions) sim.cluster.moveLeader(each, (each.leader % 3) + 1)
+    await sleep(1000)
+    // This is what kafkajs' version of ListOffsets gets from a new leader that is unsure of the log's end (KIP-207).
+    if (unsureMs > 0) sim.cluster.distortLatest = { error: errors.leaderNotAvailable }
+    await start()
+    await sleep(unsureMs)
+    sim.cluster.distortLatest = undefined
+    await sleep(30_000)
     sim.fill(5)
-    await expectAllHandled()
+    await sleep(10_000)
+    sim.check('refused pods', sim.services.filter(pod => pod.hasLogged(/Response ListOffsets/)).length, some)
+    sim.check('rebalances', sim.group.generation - generation, 1)
+    sim.expect({ unhandled: 0, crashes: 0 })
+  }
+
+/** The metadata stay stale for longer than the session. Stock kafkajs sends its requests without a pause then. */
+const metadataStayStale: Script = async testbed => {
+  const sim = testbed({ ...cluster, latency: 2 })
+  const maxWaitTimeInMs = 500
+  const { follower, rebalances, expectAllHandled } = await startPair(sim, { ...plain, maxWaitTimeInMs })
+  await expectAllHandled()
+  void moveWithStaleMetadata(sim, 60_000)
+  await sleep(5000)
+  const [since, { length }, seconds] = [sim.now, follower.requests, 40]
+  await sleep(seconds * 1000)
+  sim.check('has met the former leader', follower.hasLogged(/Response Fetch/), true)
+  sim.check('requests in a second', (follower.requests.length - length) / seconds, below(50))
+  sim.check('seconds between heartbeats', seconds / follower.emitted('HEARTBEAT', since).length, below(4))
+  sim.check('rebalances', rebalances(), 0)
+  // Any disconnect() of kafkajs waits for the fetches from the other brokers, and then for its LeaveGroup.
+  sim.check('disconnect()', await sim.time(follower.consumer.disconnect()), below(maxWaitTimeInMs + 50))
+  sim.fill(5)
+  await expectAllHandled()
+}
+
+/**
+ * Without traffic, no commit fails while the coordinator loads. Failing commits crash stock kafkajs too, and so can the
+ * joins after a topic has grown, because kafkajs tries those again in each fetch.
+ */
+const coordinatorLoads =
+  (broker: number, trouble: 'move' | 'growTopic'): Script =>
+  async testbed => {
+    const sim = testbed(withJoins)
+    const pair = await startPair(sim)
+    await pair.expectAllHandled()
+    sim.cluster.moveCoordinator(broker, 16_000)
+    await pair[trouble]()
+    sim.fill(5)
+    await sleep(30_000)
+    sim.expect({ unhandled: 0, members: 2, ...(trouble === 'move' && { crashes: 0 }) })
   }
 
 /** The coordinator answers nothing from the first request with which the follower joins again. */
 const coordinatorFreezes: Script = async testbed => {
   const sim = testbed(cluster)
-  const { follower, move, expectAllHandled } = await startPair(sim)
+  const { follower, growTopic, expectAllHandled } = await startPair(sim)
   await expectAllHandled()
-  void move()
+  void growTopic()
   await new Promise(resolve => follower.atNext('FindCoordinator', resolve))
   follower.onRequest = (api, link) => /Group|Heartbeat/.test(api) && (link.respond = () => {})
   await sleep(100)
@@ -118,7 +265,7 @@ const reportsOnlyRebalances: Script = async testbed => {
   const measure = (name: string) => () => void measured.push(name)
   const assignor: AssignorOptions = {
     plansOnly: true,
-    onPartitionsAssigned: () => calls.push('assigned'),
+    onPartitionsAssigned: () => sleep(2000).then(() => calls.push('assigned')),
     onPartitionsRevoked: () => sleep(200).then(() => calls.push('revoked')),
     onPartitionsLost: () => calls.push('lost'),
     onRebalance: report => reports.push(report),
@@ -132,69 +279,33 @@ const reportsOnlyRebalances: Script = async testbed => {
   }
   const { follower, move } = await startPair(sim, plain, { assignor })
   const { length } = follower.lines
-  for (const count of [1, 1, 3, 3]) await move(count)
+  for (const i of range(10)) await move(1 + (i % 3))
   sim.check('reports', reports.length, 1)
   sim.check('metrics', [...measured], ['rebalanced'])
   sim.check('lines of the package', follower.lines.slice(length).filter(({ event }) => event).length, 0)
-  sim.check('callbacks are paired', /^assigned(,revoked,assigned){4,}$/.test(calls.join()), true)
+  sim.check('callbacks', [...calls], ['assigned'])
 
   await sim.start({}, plain)
   await sleep(10_000)
   sim.check('moved next', sim.services[0]!.lines.findLast(({ event }) => event === 'rebalance')!.moved, 2)
+  const { assign, revoke } = reports.at(-1)!.phasesMs
+  sim.check(
+    'seconds of the callbacks in the next report',
+    [assign, revoke].map(ms => (ms / 1000).toFixed(1)),
+    ['2.0', '0.2'],
+  )
 }
 
-const userDataChanges: Script = async testbed => {
-  const sim = testbed(cluster)
-  const { MemberMetadata } = sim.modules.kafkajs.AssignerProtocol
-  let userData = Buffer.from('before')
-  const wrap =
-    (create: PartitionAssigner): PartitionAssigner =>
-    config => {
-      const assigner = create(config)
-      const { name, version } = assigner
-      if (name === 'Foreign')
-        assigner.protocol = ({ topics }) => ({ name, metadata: MemberMetadata.encode({ version, topics, userData }) })
-      return assigner
-    }
-  const { move, rebalances } = await startPair(sim, { ...plain, alsoLists: ['foreign'], wrap })
-  const counts = [await move().then(rebalances)]
-  userData = Buffer.from('after')
-  counts.push(await move().then(rebalances), await move().then(rebalances))
-  sim.check('rebalances', counts, [0, 1, 1])
-}
-
-const loneSyncIsRefused =
-  (error: number): Script =>
-  async testbed => {
-    const sim = testbed(cluster)
-    const { refusals } = sim.cluster
-    const { follower, move, expectAllHandled } = await startPair(sim, { ...plain, retry: { retries: 0 } })
-    refusals.sync = error
-    follower.atNext('JoinGroup', () => (refusals.sync = 0))
-    await move()
-    sim.check('has joined', refusals.sync === 0, true)
-    await expectAllHandled()
-  }
-
-const loneSyncIsEmpty: Script = async testbed => {
-  const sim = testbed(cluster)
-  const { move, expectAllHandled } = await startPair(sim)
-  for (const member of sim.group.all) member.assignment = Buffer.alloc(0)
-  await move()
-  await expectAllHandled()
-}
-
-/** A pod joins, and the follower meets a former leader before a heartbeat has told it of that rebalance. */
-const movesInRebalance: Script = async testbed => {
-  const sim = testbed(cluster)
-  const { follower, move, rebalances, expectAllHandled } = await startPair(sim)
+/** A pod joins, and the follower finds that the topic has grown before a heartbeat has told it of that rebalance. */
+const growsInRebalance: Script = async testbed => {
+  const sim = testbed(withJoins)
+  const { follower, growTopic, rebalances, expectAllHandled } = await startPair(sim)
   await expectAllHandled()
   await new Promise(resolve => follower.on('HEARTBEAT', resolve))
   const before = follower.assigned
   void sim.start({}, plain)
   await sim.until(() => sim.group.state === 'preparing')
-  await move()
-  sim.check('refused SyncGroup', follower.hasLogged(/Response SyncGroup/), true)
+  await growTopic()
   sim.check('kept', follower.assigned, before.slice(0, 2))
   sim.check('rebalances', rebalances(), 1)
   sim.fill(5)
@@ -210,6 +321,7 @@ const followersTopicGrows: Script = async testbed => {
   sim.createTopic('payments', 4)
   await sleep(40_000)
   sim.check('payments', follower.emitted('GROUP_JOIN').at(-1)!.memberAssignment.payments, range(4))
+  sim.expect({ joinsInFetches: some })
 }
 
 const scripts: Scripts = {
@@ -219,22 +331,32 @@ const scripts: Scripts = {
   '12 pods rebalance as rarely as with stock in a deploy': costsAsWithStock(12, deploy),
   '12 pods rebalance as rarely as with stock in a deploy while partitions move': costsAsWithStock(12, moveInDeploy),
   '12 pods that have started together rebalance as rarely as with stock if the topic grows': costsAsWithStock(12, grow),
-  "a follower's partitions move without a rebalance": keepsGeneration(plain),
-  "a follower's partitions move without a rebalance under the emergency switch": keepsGeneration({ plansOnly: true }),
-  "a follower's partitions move without a rebalance in a fallback": keepsGeneration({ alsoLists: ['foreign'] }),
-  'nobody crashes if a new coordinator of Kafka 3 loads for 16 s': coordinatorLoads(errors.rebalanceInProgress, 2),
-  'nobody crashes if a new coordinator of Kafka 4 loads for 16 s': coordinatorLoads(errors.loadInProgress, 2),
-  'nobody crashes if the same coordinator loads for 16 s': coordinatorLoads(errors.rebalanceInProgress, 1),
+  'nobody joins when partitions move': nobodyJoins(plain),
+  'nobody joins when partitions move on Kafka 2.4': nobodyJoins(plain, errors.replicaNotAvailable),
+  'nobody joins when partitions move under the emergency switch': nobodyJoins({ plansOnly: true }),
+  'nobody joins when partitions move in a fallback': nobodyJoins({ alsoLists: ['foreign'] }),
+  'a service that ignores records while its state loads loses none': withoutStock(loadsState),
+  'a service that drops its buffer when it gets partitions loses no record': withoutStock(dropsBuffer),
+  'a leader whose fetchers all join reports the rebalance once': withoutStock(reportsOnce),
+  'no more records of a recreated topic are skipped than with stock': topicIsRecreated(),
+  'no more records of a recreated topic are skipped than with stock if only the metadata have lacked it':
+    topicIsRecreated(giveUpPartitions),
+  'a pod joins with one rebalance after partitions without a commit have got new leaders':
+    leadersChangeBeforeFirstCommit(0),
+  "a pod joins with one rebalance while new leaders are unsure of their logs' ends": withoutStock(
+    leadersChangeBeforeFirstCommit(500),
+  ),
+  'stale metadata cause no flood of requests, no lost session and no slow disconnect()':
+    withoutStock(metadataStayStale),
+  'nobody crashes if a new coordinator loads for 16 s': coordinatorLoads(2, 'move'),
+  'nobody crashes if the same coordinator loads for 16 s': coordinatorLoads(1, 'move'),
+  'reading goes on if the topic grows while a new coordinator loads': withoutStock(coordinatorLoads(2, 'growTopic')),
+  'reading goes on if the topic grows while the same coordinator loads': withoutStock(coordinatorLoads(1, 'growTopic')),
   'disconnect() takes no longer than with stock if the coordinator freezes': coordinatorFreezes,
   'a scale-out logs no more errors than with stock': scaleOut,
-  'only rebalances are reported, and the callbacks stay paired': withoutStock(reportsOnlyRebalances),
-  "the group rebalances if a custom assigner's userData has changed": userDataChanges,
-  'a follower joins if a SyncGroup without a JoinGroup gets no partitions': withoutStock(loneSyncIsEmpty),
-  'a follower whose partition moves during a rebalance keeps its share': withoutStock(movesInRebalance),
+  'moves call no callback, and leave no trace in the next report': withoutStock(reportsOnlyRebalances),
+  'a follower that joins from within a fetch during a rebalance keeps its share': withoutStock(growsInRebalance),
   'new partitions of a topic that the leader does not read get an owner': withoutStock(followersTopicGrows),
 }
-const { rebalanceInProgress, illegalGeneration, unknownMemberId } = errors
-for (const [name, code] of Object.entries({ rebalanceInProgress, illegalGeneration, unknownMemberId, unknown: -1 }))
-  scripts[`a follower joins if a SyncGroup without a JoinGroup gets the error ${name}`] = loneSyncIsRefused(code)
 
 export default Object.fromEntries(Object.entries(scripts).map(([name, script]) => [`reassignments: ${name}`, script]))

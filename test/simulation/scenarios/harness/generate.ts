@@ -76,7 +76,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   config.level = faults === 'all' ? 'safety' : 'strict'
   const steps = options.lockout ? lockoutSteps(random, config) : mixedSteps(random, config, options)
   if (options.starts) chooseStarts(createRandom(mix(seed, 10)), config, steps)
-  if (options['plans-only'] && faults === 'all' && !options.lockout) addReassignments(random, config, steps)
+  if (options['plans-only'] && faults === 'all' && !options.lockout) addMaintenance(random, config, steps)
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart').sort((a, b) => a.at - b.at)
   // Ten minutes cost as much as several other runs, so few have them.
   if (faults === 'all' && random.chance(options.lockout ? 0.3 : 0.03)) addQuietTime(inTime, config)
@@ -115,12 +115,17 @@ function chooseStarts(random: Random, config: Config, steps: Step[]) {
   config.durationMs = Math.max(config.durationMs, at + 1)
 }
 
-/** Moves partitions to other brokers, among the other steps and after them. kafkajs then joins from within a fetch. */
-function addReassignments(random: Random, config: Config, steps: Step[]) {
+/**
+ * Moves partitions to other brokers, among the other steps and after them. Before some of those moves a topic grows.
+ * The partition's owner then finds that in its refreshed metadata, and kafkajs joins from within a fetch.
+ */
+function addMaintenance(random: Random, config: Config, steps: Step[]) {
   config.brokers = Math.max(2, config.brokers)
   config.durationMs += 10_000
-  for (let at = random.int(1, 5000); at < config.durationMs; at += random.int(1, 5000))
+  for (let at = random.int(1, 5000); at < config.durationMs; at += random.int(1, 5000)) {
+    if (random.chance(0.3)) steps.push({ at, do: 'grow', topic: random.int(0, 99), by: 1 })
     steps.push({ at, do: 'reassign', part: random.int(0, 99) })
+  }
 }
 
 /** Puts ten minutes without records before the first fault. In them idle connections are closed, and metadata expire. */

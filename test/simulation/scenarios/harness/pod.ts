@@ -4,7 +4,7 @@ import type { AssignorOptions, WarmUpEvent } from '../../../../src'
 import { partitionKey } from '../../../support/history'
 import { sasl } from '../../differential/helpers'
 import { type Callbacks, keysOf } from '../../driver/callbacks'
-import { Service } from '../../driver/service'
+import { joinInFetchLine, Service } from '../../driver/service'
 import type { Partition } from '../../kafka/cluster'
 import { sleep } from '../../runtime/clock'
 import type { Client } from '../../runtime/network'
@@ -28,6 +28,7 @@ export class Pod extends Member {
   runCalled = false
   /** Whether the coordinator has had to choose between it and another process with its instance id. */
   hasTwin = false
+  joinsInFetches = 0
 
   constructor(
     private readonly sim: World & { moves: Moves; sessions: Sessions; callbacks: Callbacks; starts: Starts },
@@ -200,6 +201,7 @@ export class Pod extends Member {
         unless: { 'error in an outage': this.isDisturbed() },
       })
     if (label === 'WARN' && sim.config.movesOnce) sim.fail('warning in a deploy', line, { level: 'timing' })
+    if (message === joinInFetchLine) this.joinsInFetches++
     sim.moves.logged(more)
   }
 

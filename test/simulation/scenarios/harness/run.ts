@@ -1,6 +1,7 @@
 // Runs one scenario: takes its steps, heals all faults, lets the group recover, stops it, and judges what has happened.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { RebalanceReport } from '../../../../src'
+import { sum } from '../../differential/helpers'
 import { Callbacks } from '../../driver/callbacks'
 import { leftoversOf } from '../../driver/leftovers'
 import type { Modules, Outputs } from '../../driver/simulation'
@@ -237,7 +238,7 @@ export async function runScenario(scenario: Scenario, modules: Modules, outputs:
   return {
     violations,
     removals: sim.restarts.removals,
-    loneSyncs: sim.sessions.loneSyncs,
+    joinsInFetches: sum([...sim.members.values()].map(pod => (pod.spec.plansOnly ? pod.joinsInFetches : 0))),
     moves: sim.moves.total,
     excuses: recorder.excuses,
     ...totals,

@@ -26,8 +26,6 @@ class Session {
   /** The id under which it has got its latest assignment. */
   memberId = ''
   leaseEndsAt = -1
-  /** How many of its successful JoinGroups no SyncGroup has followed yet. */
-  unsyncedJoins = 0
   /** When a heartbeat first told it of the round that ends `generation`. */
   toldToJoin = { at: -1, generation: -1 }
   /** The connections on which it has sent requests of its membership, and how long the last of them has taken. */
@@ -37,8 +35,6 @@ class Session {
 }
 
 export class Sessions {
-  /** How often a member on kafkajs' loop has got its assignment again without a JoinGroup. */
-  loneSyncs = 0
   private readonly sessions = new Map<Member, Session>()
   /** When the coordinator was down or loading, or may not have been found yet. */
   private readonly coordinatorOutages = new Intervals()
@@ -78,7 +74,6 @@ export class Sessions {
     const session = this.of(member)
     if (membershipApis.includes(api) && session.sockets.has(link)) session.sockets.get(link)!.until = clock.now
     if (api === 'JoinGroup' && !response.error) session.generation = response.generation!
-    if (member.usesStockLoop) this.countLoneSyncs(session, api, 'error' in response && Boolean(response.error))
     if (api !== 'Heartbeat' && api !== 'SyncGroup') return
     const isRebalancing = response.error === errors.rebalanceInProgress
     if (response.error && !isRebalancing) return
@@ -91,13 +86,6 @@ export class Sessions {
     }
     if (isRebalancing && session.toldToJoin.generation !== group.generation)
       session.toldToJoin = { at: clock.now, generation: group.generation }
-  }
-
-  private countLoneSyncs(session: Session, api: string, hasFailed: boolean) {
-    if (api === 'JoinGroup' && !hasFailed) session.unsyncedJoins++
-    if (api !== 'SyncGroup') return
-    if (session.unsyncedJoins > 0) session.unsyncedJoins--
-    else if (!hasFailed) this.loneSyncs++
   }
 
   private checkLease(call: Call) {
