@@ -52,6 +52,7 @@ describe('from afar (needs Java and OpenSSL)', () => {
   test.concurrent.each([500, 300])('check finds that everything works at a round trip of %i ms', async ms => {
     const { status, verdicts, stdout } = await runFrom(ms, check)
     expect(stdout).not.toMatch(/fails|untested|not deleted/)
+    expect(stdout).toMatch(/^A round trip takes \d+ ms.*longer timeouts/m)
     expect({ status, verdicts }).toEqual({ status: 0, verdicts: allWork })
   })
 
@@ -67,9 +68,9 @@ describe('from afar (needs Java and OpenSSL)', () => {
   })
 
   test.concurrent.each([
-    ['slows down for good', { delayMs: 500 }, Number.POSITIVE_INFINITY],
-    ['stalls until the time of a step is up', { stalled: true }, 21_000],
-  ])('no feature fails if the link %s', async (_, impairment, ms) => {
+    ['slows down for good', { delayMs: 500 }, Number.POSITIVE_INFINITY, 'run check closer'],
+    ['stalls until the time of a step is up', { stalled: true }, 21_000, 'stopped answering'],
+  ])('no feature fails if the link %s', async (_, impairment, ms, advice) => {
     const { proxy, child, ended } = await startFrom(0, check)
     child.stdout!.on('data', text => {
       if (!/cooperative rebalance/.test(text)) return
@@ -77,7 +78,7 @@ describe('from afar (needs Java and OpenSSL)', () => {
       if (Number.isFinite(ms)) setTimeout(() => (proxy.impairment = {}), ms)
     })
     const { stdout } = await ended
-    expect(stdout).toMatch(/^hand-over +untested .* run check closer/m)
+    expect(stdout).toMatch(new RegExp(`^hand-over +untested .* ${advice}`, 'm'))
     expect(stdout).not.toContain('fails')
   })
 

@@ -1,4 +1,6 @@
+import { unguarded } from '../../background'
 import { coordinatorTypes, topicErrors } from '../../cluster/requests'
+import { Coordinator } from '../../group/coordinator'
 import { counted } from '../../report/wording'
 import { now, within } from '../../timing'
 import { GroupConnection } from '../cluster/connection'
@@ -6,9 +8,9 @@ import { clusterError, rootCause } from '../cluster/failure'
 import { CommandError, UsageError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
 import { type FeatureCheck, handOver, removeCrashed, restartStatic } from './feature-checks'
-import { type Feature, type Finding, fails, lineOf, twoOwners, untested } from './findings'
+import { type Feature, type Finding, failsWith, lineOf, tooFewPartitions, twoOwners, untested } from './findings'
 import { CheckGroup } from './group'
-import { Latency } from './latency'
+import { Latency, moveCloser } from './latency'
 import { deleteGroup, hasOffsets, useOf } from './own-group'
 import { mayRead } from './read-permission'
 import { scaleOutAndIn } from './scaling'
@@ -28,7 +30,6 @@ const cleanUpMs = 10_000
 const leaveMs = 4000
 
 const noAnswer = 'the broker has not answered'
-const moveCloser = 'run check closer to the cluster'
 
 export interface CheckRequest {
   readonly settings: ConnectionSettings
@@ -49,7 +50,7 @@ export class Check {
 
   constructor(private readonly request: CheckRequest) {
     this.connection = new GroupConnection(request.settings)
-    this.latency = new Latency(this.connection.cluster, request.settings.groupId)
+    this.latency = new Latency(new Coordinator(this.connection.cluster, request.settings.groupId, unguarded))
   }
 
   /**
@@ -67,9 +68,10 @@ export class Check {
         throw new CommandError('STICKY_ERR_NO_PERMISSION', `no permission to READ topic "${topic}"`)
       const mayDelete = await this.claimGroup()
       await this.ask(() => this.latency.start())
-      const { allowanceMs } = this.latency
+      const { allowanceMs, notice } = this.latency
       const brokers = counted(this.connection.cluster.brokers.size, 'broker')
       print(`${brokers}, topic ${topic} with ${counted(partitionCount, 'partition')}, group ${settings.groupId}`)
+      if (notice) print(notice)
       print('')
       const group = new CheckGroup(settings, topic, partitionCount, allowanceMs)
       try {
@@ -135,19 +137,16 @@ export class Check {
   private readonly newLimit = () => new TimeLimit(featureCheckMs + this.latency.allowanceMs, this.request.signal)
 
   private async tryFeatures(group: CheckGroup): Promise<boolean> {
-    const { connection } = this
+    const { connection, newLimit, findingOf, latency } = this
     const { topic, print, showProgress } = this.request
     const report = (feature: Feature, finding: Finding) => print(lineOf(feature, finding))
     // The truncation check needs no group, so it runs in parallel with the other checks, however long those take.
     const epochEnd = findEpochEnd(connection, topic, error => this.explain(error))
     const truncation = this.judge(limit => limit.wait(epochEnd, noAnswer))
 
-    let lastStep!: TimeLimit
-    const scaling = await scaleOutAndIn(group, () => (lastStep = this.newLimit()), this.findingOf, showProgress)
-    if (scaling.sticky.verdict === 'fails' || scaling.cooperative.verdict === 'fails') void group.stop()
+    const { sticky, cooperative } = await scaleOutAndIn(group, { newLimit, findingOf, latency, showProgress })
+    if ([sticky, cooperative].some(each => each.verdict !== 'works' && each !== tooFewPartitions)) void group.stop()
     const warnings = group.takeWarnings()
-    const sticky = this.ruleOutSlowLink(scaling.sticky, lastStep)
-    const cooperative = this.ruleOutSlowLink(scaling.cooperative, lastStep)
     report('sticky assignment', { ...sticky, warnings })
     report('cooperative rebalance', { ...cooperative, warnings })
     showProgress('the hand-over')
@@ -178,22 +177,13 @@ export class Check {
 
   private async judge(check: (limit: TimeLimit) => Promise<Finding>): Promise<Finding> {
     const limit = this.newLimit()
-    return this.ruleOutSlowLink(await check(limit).catch(this.findingOf), limit)
+    return this.latency.excuse(await check(limit).catch(this.findingOf), limit)
   }
 
   private readonly findingOf = (error: unknown): Finding => {
     if (this.latency.allowanceMs > 0 && rootCause(error).type === 'INVALID_SESSION_TIMEOUT')
       return untested(`the broker refuses the session timeout that this slow link needs: ${moveCloser}`)
-    return error instanceof Aborted ? untested(error.message) : fails(this.explain(error))
-  }
-
-  /**
-   * Makes a failure `untested` if the link was slower during its step than the time limit allows for. Two owners of one
-   * partition always count as a failure.
-   */
-  private ruleOutSlowLink(finding: Finding, { startedAt }: TimeLimit): Finding {
-    const ms = finding.verdict === 'fails' && finding !== twoOwners && this.latency.tooSlowSince(startedAt)
-    return ms ? untested(`${finding.seen}, but a round trip took ${ms} ms: ${moveCloser}`) : finding
+    return error instanceof Aborted ? untested(error.message) : failsWith(error, this.explain(error))
   }
 
   /** Tries to delete the group before the time `end`. Returns a sentence that tells the user the result. */

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { defaultHandOverMs } from '../../options'
 import { counted } from '../../report/wording'
 import type { GroupConnection } from '../cluster/connection'
-import { type Finding, fails, tooFewPartitions, works } from './findings'
+import { type Finding, fails, tooFewPartitions, tooLate, works } from './findings'
 import type { CheckGroup } from './group'
 import type { CheckMember } from './member'
 import type { TimeLimit } from './time-limit'
@@ -40,13 +40,14 @@ export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Fin
     if (successor.assignor.status().handOver !== 'waiting') return fails('the new member did not wait for the old one')
     const timeoutMs = defaultHandOverMs + group.allowanceMs
     const { outcome } = await limit.wait(old.assignor.handOver({ timeoutMs }), 'the hand-over has not ended')
-    if (outcome === 'timeout') return fails('the rebalances took longer than handOver() waits by default')
+    if (outcome === 'timeout') return tooLate(`handOver() timed out after ${Math.round(timeoutMs / 1000)} s`)
     if (outcome !== 'complete') return fails(`handOver() ended with "${outcome}"`)
   } finally {
     void old.stop()
   }
   await group.settled(limit)
-  if (!hasExactly(successor, ids)) return fails('the new member did not get exactly the partitions of the old one')
+  // A member that hands over has a short session, which can expire on a slow link.
+  if (!hasExactly(successor, ids)) return tooLate('the new member did not get exactly the partitions of the old one')
   return works(`${partitions(ids.length)} went straight from an old member to its successor`)
 }
 

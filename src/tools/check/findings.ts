@@ -1,4 +1,8 @@
+import { isHangUp, isMembershipLost, isRebalancing, kindOf } from '../../cluster/failures'
 import { maxOf } from '../../lists'
+import { rootCause } from '../cluster/failure'
+import { kafkaErrorsIn } from '../error-names'
+import { TimedOut } from './time-limit'
 
 /** The features that `check` tries, each with the consequence for an application if the feature does not work. */
 export const features = {
@@ -18,6 +22,8 @@ export interface Finding {
   readonly seen: string
   /** The consequence of the failure for an application. Replaces the feature's default text in `features`. */
   readonly missed?: string
+  /** Whether slow responses alone can cause this failure. */
+  readonly mayBeDelay?: boolean
   /** The warnings that the consumers logged while the feature was checked. */
   readonly warnings?: readonly string[]
 }
@@ -25,6 +31,15 @@ export interface Finding {
 export const works = (seen: string): Finding => ({ verdict: 'works', seen })
 export const fails = (seen: string): Finding => ({ verdict: 'fails', seen })
 export const untested = (seen: string): Finding => ({ verdict: 'untested', seen })
+export const tooLate = (seen: string): Finding => ({ ...fails(seen), mayBeDelay: true })
+
+/** The failure of a step that has thrown. A timeout is no delay if `seen` says that the broker refuses a member. */
+export function failsWith(error: unknown, seen: string): Finding {
+  const cause = rootCause(error)
+  const isTimeout = error instanceof TimedOut || (kindOf(cause) === 'unreachable' && !isHangUp(cause))
+  const isRefused = kafkaErrorsIn(seen).some(type => !isRebalancing({ type }) && !isMembershipLost({ type }))
+  return isTimeout && !isRefused ? tooLate(seen) : fails(seen)
+}
 
 /**
  * The number of members to which the group grows. With fewer, the check can miss a broker that completes a rebalance

@@ -1,11 +1,13 @@
-/** Keeps `check` from blaming a broker for the time that requests spend on a slow network link. */
+/** Keeps `check` from blaming a feature for a slow network link, or for a broker that has stopped answering. */
 
-import { setTimeout as sleep } from 'node:timers/promises'
-import { unguarded } from '../../background'
-import type { Cluster } from '../../cluster/cluster'
-import { coordinatorTypes } from '../../cluster/requests'
-import { Coordinator } from '../../group/coordinator'
-import { now } from '../../timing'
+import { typeOf } from '../../cluster/failures'
+import { type Broker, coordinatorTypes } from '../../cluster/requests'
+import type { Coordinator } from '../../group/coordinator'
+import { now, within } from '../../timing'
+import { type Finding, twoOwners, untested } from './findings'
+
+export const moveCloser = 'run check closer to the cluster'
+const outage = 'the broker or the link stopped answering: look at the broker, and run check again'
 
 /** The time limits need no allowance up to this round-trip time. */
 const nearMs = 100
@@ -25,21 +27,24 @@ const roundTripsPerStep = 60
 const pingGapMs = 250
 /** Every step has this much time to spare for one slow response. */
 const hiccupMs = 1000
+/** After this time a ping counts as unanswered. The members close a silent connection just as soon. */
+const pingTimeoutMs = 5000
 
-/**
- * Measures the round-trip time to the group's coordinator throughout the check. It has a socket of its own, which a
- * request that the broker ignores cannot block.
- */
+/** Measures the round-trip time to the group's coordinator throughout the check. */
 export class Latency {
-  /** The round-trip time for which the time limits are made. */
-  private assumedMs = nearMs
-  private readonly pings: { sentAt: number; endedAt?: number }[] = []
-  private readonly coordinator: Coordinator
+  /** The round-trip time at the start. */
+  private startMs = 0
+  private readonly pings: { ms: number; endedAt: number; isAnswered: boolean }[] = []
   private isStopped = false
 
-  constructor(cluster: Cluster, groupId: string) {
-    this.coordinator = new Coordinator(cluster, groupId, unguarded)
-    this.coordinator.open(null)
+  /** @param coordinator must not be shared, so that a request that the broker ignores cannot block the pings */
+  constructor(
+    private readonly coordinator: Pick<
+      Coordinator,
+      'groupId' | 'open' | 'close' | 'send' | 'sendWithRetries' | 'sleep'
+    >,
+  ) {
+    coordinator.open(null)
   }
 
   /** The ms to add to each time limit, and to the members' timeouts. */
@@ -47,10 +52,21 @@ export class Latency {
     return roundTripsPerStep * (this.assumedMs - nearMs)
   }
 
+  /** What the user has to know if there is an allowance. */
+  get notice(): string | undefined {
+    if (this.allowanceMs === 0) return undefined
+    const seconds = (this.allowanceMs / 1000).toFixed(1)
+    return `A round trip takes ${this.startMs} ms, so check adds ${seconds} s to its timeouts. A service as far away needs longer timeouts too, such as the timeoutMs of handOver().`
+  }
+
   /** Sets `allowanceMs` by the quickest of three requests, of which the first also connects. */
   async start(): Promise<void> {
-    const ms = Math.round(Math.min(await this.ping(), await this.ping(), await this.ping()))
-    this.assumedMs = Math.min(Math.max(nearMs, ms), farMs)
+    const measure = async () => {
+      const sentAt = now()
+      await this.coordinator.sendWithRetries(this.request)
+      return now() - sentAt
+    }
+    this.startMs = Math.min(await measure(), await measure(), await measure())
     void this.keepPinging()
   }
 
@@ -59,29 +75,45 @@ export class Latency {
     this.coordinator.close()
   }
 
-  /** The mean round-trip time in ms since `time`, if that is more than the time limits allow for. */
-  tooSlowSince(time: number): number | undefined {
-    const times = this.pings.flatMap(({ sentAt, endedAt = now() }) => (endedAt > time ? endedAt - sentAt : []))
-    const totalMs = times.reduce((sum, ms) => sum + ms, 0)
-    const isTooSlow = totalMs > times.length * (this.assumedMs + toleranceMs) + hiccupMs
-    return isTooSlow ? Math.round(totalMs / times.length) : undefined
+  /**
+   * Makes the failure of a step `untested` if a ping has got no answer during that step. Answers that were slower than
+   * the time limits allow for excuse only what a delay can cause. Two owners of one partition always count as a failure.
+   */
+  async excuse(finding: Finding, { startedAt }: { startedAt: number }): Promise<Finding> {
+    if (finding.verdict !== 'fails' || finding === twoOwners) return finding
+    // The step may have met a dead broker before any ping has.
+    await this.ping()
+    const pings = this.pings.filter(({ endedAt }) => endedAt >= startedAt)
+    if (pings.some(({ isAnswered }) => !isAnswered)) return untested(`${finding.seen}; ${outage}`)
+    const totalMs = pings.reduce((sum, { ms }) => sum + ms, 0)
+    const isTooSlow = totalMs > pings.length * (this.assumedMs + toleranceMs) + hiccupMs
+    if (!isTooSlow || !finding.mayBeDelay) return finding
+    return untested(`${finding.seen}, but a round trip took ${Math.round(totalMs / pings.length)} ms: ${moveCloser}`)
+  }
+
+  /** The round-trip time for which the time limits are made. */
+  private get assumedMs(): number {
+    return Math.min(Math.max(nearMs, this.startMs), farMs)
   }
 
   private async keepPinging(): Promise<void> {
     while (!this.isStopped) {
-      const ping: (typeof this.pings)[number] = { sentAt: now() }
-      this.pings.push(ping)
-      // An error response has made the round trip too.
-      await this.ping().catch(() => {})
-      ping.endedAt = now()
-      await sleep(pingGapMs, undefined, { ref: false })
+      await this.ping()
+      await this.coordinator.sleep(pingGapMs)
     }
   }
 
-  private async ping(): Promise<number> {
+  private async ping(): Promise<void> {
     const sentAt = now()
-    const request = { groupId: this.coordinator.groupId, coordinatorType: coordinatorTypes.group }
-    await this.coordinator.sendWithRetries(broker => broker.findGroupCoordinator(request))
-    return now() - sentAt
+    const answer = this.coordinator.send(this.request).then(
+      () => true,
+      // An error response has made the round trip too.
+      error => typeOf(error) !== undefined,
+    )
+    const isAnswered = (await within(answer, pingTimeoutMs)) ?? false
+    this.pings.push({ ms: now() - sentAt, endedAt: now(), isAnswered })
   }
+
+  private readonly request = (broker: Broker) =>
+    broker.findGroupCoordinator({ groupId: this.coordinator.groupId, coordinatorType: coordinatorTypes.group })
 }

@@ -1,6 +1,7 @@
 import { counted } from '../../report/wording'
-import { type Finding, fails, fullSize, tooFewPartitions, twoOwners, works } from './findings'
+import { type Finding, fails, fullSize, tooFewPartitions, tooLate, twoOwners, works } from './findings'
 import type { CheckGroup } from './group'
+import type { Latency } from './latency'
 import type { TimeLimit } from './time-limit'
 
 /**
@@ -25,18 +26,22 @@ function* steps(group: CheckGroup): Generator<{ event: string; fewest: number }>
   yield { event: 'a member left', fewest }
 }
 
+interface StepTools {
+  /** Creates the time limit for one step. */
+  newLimit(): TimeLimit
+  /** Turns the error of a step that did not finish into a finding. */
+  findingOf(error: unknown): Finding
+  readonly latency: Pick<Latency, 'excuse'>
+  showProgress(step: string): void
+}
+
 /**
  * The first feature check: members join one by one, and then one member leaves. After each step, the function checks
  * the number of moves and how the group rebalanced.
- *
- * @param newLimit creates the time limit for one step
- * @param findingOf turns the error of a step that did not finish into a finding
  */
 export async function scaleOutAndIn(
   group: CheckGroup,
-  newLimit: () => TimeLimit,
-  findingOf: (error: unknown) => Finding,
-  showProgress: (step: string) => void,
+  { newLimit, findingOf, latency, showProgress }: StepTools,
 ): Promise<{ sticky: Finding; cooperative: Finding }> {
   const { owners } = group
   let sticky: Finding | undefined
@@ -44,17 +49,19 @@ export async function scaleOutAndIn(
   let step = 0
   for (const { event, fewest } of steps(group)) {
     showProgress(`rebalances, step ${++step} of ${fullSize + 1}`)
-    const before = { moves: owners.moves, rounds: group.roundCount }
-    const unsettled = await group.settled(newLimit()).then(
+    const before = { moves: owners.moves, rounds: group.roundCount, interruptions: owners.interruptions }
+    const limit = newLimit()
+    const unsettled = await group.settled(limit).then(
       () => undefined,
       error => ({ ...findingOf(error), missed: 'partitions can be left without a consumer' }),
     )
     const moves = owners.moves - before.moves
-    const rounds = group.roundCount - before.rounds
-    sticky ??= moves > fewest ? fails(`${counted(moves, 'move')} when ${event}, where ${fewest} would do`) : unsettled
-    if (rounds > maxRounds)
-      cooperative ??= { ...fails(`${rounds} rounds when ${event}, where 2 would do`), missed: 'a group settles slowly' }
-    cooperative = flawOfRounds(group) ?? cooperative ?? unsettled
+    const ofMoves =
+      moves > fewest ? fails(`${counted(moves, 'move')} when ${event}, where ${fewest} would do`) : unsettled
+    const ofRounds = flawOfRounds(group, before, event) ?? unsettled
+    if (ofMoves && sticky?.verdict !== 'fails') sticky = await latency.excuse(ofMoves, limit)
+    if (ofRounds && (cooperative?.verdict !== 'fails' || ofRounds === twoOwners))
+      cooperative = await latency.excuse(ofRounds, limit)
     if (sticky && cooperative) break
   }
   const passed = (seen: string) => (group.partitionCount < fullSize ? tooFewPartitions : works(seen))
@@ -64,9 +71,17 @@ export async function scaleOutAndIn(
   }
 }
 
-function flawOfRounds({ owners, running }: CheckGroup): Finding | undefined {
+function flawOfRounds(
+  { owners, running, roundCount }: CheckGroup,
+  before: { rounds: number; interruptions: number },
+  event: string,
+): Finding | undefined {
   if (owners.overlaps > 0) return twoOwners
   if (running.some(({ rounds }) => rounds.some(({ protocol }) => protocol === 'eager')))
     return fails('the broker chose an eager protocol')
-  return owners.interruptions > 0 ? fails('a member had to give up a partition that stayed with it') : undefined
+  if (owners.interruptions > before.interruptions)
+    return fails('a member had to give up a partition that stayed with it')
+  const rounds = roundCount - before.rounds
+  if (rounds <= maxRounds) return undefined
+  return { ...tooLate(`${rounds} rounds when ${event}, where 2 would do`), missed: 'a group settles slowly' }
 }

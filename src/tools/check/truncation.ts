@@ -2,7 +2,7 @@ import { isTransient } from '../../cluster/failures'
 import { type Address, type Broker, errorOf, isolationLevels, type PartitionResults } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
 import { CommandError } from '../command'
-import { type Finding, fails, untested, works } from './findings'
+import { type Finding, fails, failsWith, untested, works } from './findings'
 
 /** The special timestamps with which ListOffsets asks for the start and the end of a log. */
 export const [earliest, latest] = [-2, -1]
@@ -41,7 +41,7 @@ export async function findEpochEnd(
     if (end < nextOffset) return fails(`OffsetForLeaderEpoch ends epoch ${epoch} before its records`)
     return works(`the broker says where a leader epoch ends${batch ? '' : ' (the topic has no record to compare)'}`)
   } catch (error) {
-    return fails(`OffsetForLeaderEpoch: ${explain(error)}`)
+    return failsWith(error, `OffsetForLeaderEpoch: ${explain(error)}`)
   }
 }
 

@@ -1,0 +1,103 @@
+import { expect, test } from '@jest/globals'
+import { after, never, pass, timed, useFakeTimers } from '../../group/testing/fake-timers'
+import { refuse } from '../testing/fake-broker'
+import { type Finding, fails, failsWith, twoOwners } from './findings'
+import type { CheckGroup } from './group'
+import { Latency } from './latency'
+import { scaleOutAndIn } from './scaling'
+import { TimedOut, TimeLimit } from './time-limit'
+
+const errors = require('kafkajs/src/errors')
+const { createErrorFromCode } = require('kafkajs/src/protocol/error')
+
+type Answer = () => Promise<unknown>
+const connectionRefused = new errors.KafkaJSConnectionError('refused', { code: 'ECONNREFUSED' })
+const near: Answer = () => after(1)
+const slow: Answer = () => after(900)
+const dead: Answer = () => Promise.reject(connectionRefused)
+const timeout = failsWith(new TimedOut(), 'no end')
+
+async function start(answer = near) {
+  useFakeTimers()
+  const link = { answer }
+  const send = () => link.answer() as Promise<never>
+  const latency = new Latency({ groupId: 'g', open() {}, close() {}, send, sendWithRetries: send, sleep: after })
+  await timed(latency.start())
+  /** Judges a step that takes `ms`, during which the broker gives this `answer`. */
+  async function step(finding: Finding, answer: Answer, ms = 20_000) {
+    const limit = new TimeLimit(ms)
+    link.answer = answer
+    await pass(ms)
+    return (await timed(latency.excuse(finding, limit)))[0]
+  }
+  return { latency, link, step }
+}
+
+test.each([
+  ['killed', dead, 20_000],
+  ['killed since the last ping', dead, 0],
+  ['frozen', never, 20_000],
+])('a broker that is %s is not blamed on the distance', async (_, answer, ms) => {
+  const { step } = await start()
+  const { verdict, seen } = await step(failsWith(connectionRefused, 'connection refused'), answer, ms)
+  expect(verdict).toBe('untested')
+  expect(seen).toMatch(/stopped answering: look at the broker, and run check again$/)
+  expect(seen).not.toMatch(/round trip|closer/)
+})
+
+test.each([
+  ['a step', timeout],
+  ['a request', failsWith(new errors.KafkaJSRequestTimeoutError('late'), 'no answer')],
+])('a timeout of %s on a slow link is untested, with the advice to move closer', async (_, finding) => {
+  const { step } = await start()
+  const seen = expect.stringMatching(/a round trip took \d+ ms: run check closer/)
+  expect(await step(finding, slow)).toEqual({ verdict: 'untested', seen })
+})
+
+test.each([
+  ['a refusal', failsWith(createErrorFromCode(30), 'the broker answered GROUP_AUTHORIZATION_FAILED')],
+  ['a refusal that members retry', failsWith(new TimedOut(), 'joining with 0 and INCONSISTENT_GROUP_PROTOCOL')],
+  ['a missing request', failsWith(new errors.KafkaJSServerDoesNotSupportApiKey('none'), 'not offered')],
+  ['a request at which the broker hangs up', failsWith(new errors.KafkaJSConnectionClosedError('closed'), 'closed')],
+  ['an eager protocol', fails('the broker chose an eager protocol')],
+])('%s fails on a slow link too', async (_, finding) => {
+  const { step } = await start()
+  expect(await step(finding, slow)).toMatchObject({ verdict: 'fails', seen: finding.seen })
+})
+
+test('an outage excuses neither two owners nor a later step, and an error response is no outage', async () => {
+  const { link, step } = await start()
+  expect(await step(twoOwners, dead)).toBe(twoOwners)
+  link.answer = near
+  await pass(1)
+  expect(await step(timeout, near)).toBe(timeout)
+  expect(await step(timeout, refuse(15))).toBe(timeout)
+})
+
+test('only a distant check names its round trip, and warns that a service needs longer timeouts', async () => {
+  expect((await start()).latency.notice).toBeUndefined()
+  expect((await start(() => after(300))).latency.notice).toMatch(/takes 300 ms.*service.*longer timeouts/)
+})
+
+test.each([
+  [2, 'untested'],
+  [5, 'fails'],
+])('with a slow link in scaling step %i, too many rounds in step 2 give "%s"', async (slowStep, verdict) => {
+  const { latency, link } = await start()
+  let step = 0
+  const group = {
+    owners: { moves: 0, overlaps: 0, interruptions: 0 },
+    running: [],
+    partitionCount: 12,
+    roundCount: 0,
+    connect: () => ({ start() {}, stop() {}, held: new Set() }),
+    settled() {
+      link.answer = ++step === slowStep ? slow : near
+      group.roundCount += step === 2 ? 20 : 2
+      return after(5000)
+    },
+  }
+  const tools = { newLimit: () => new TimeLimit(20_000), findingOf: () => timeout, latency, showProgress() {} }
+  const [findings] = await timed(scaleOutAndIn(group as unknown as CheckGroup, tools))
+  expect(findings).toMatchObject({ sticky: { verdict: 'works' }, cooperative: { verdict } })
+})
