@@ -184,7 +184,7 @@ const factories: Readonly<Record<string, string>> = {
 }
 
 export const customAssignerAdvice =
-  'Before you replace a custom assigner, read docs/migrating.md#replacing-a-custom-assigner'
+  "Before you replace a custom assigner, read the guide in this package's repository: docs/migrating.md#replacing-a-custom-assigner"
 
 /** The advice to log when the coordinator rejects this member for not offering the group's `protocol`. */
 export function adviceFor(protocol: string): string {

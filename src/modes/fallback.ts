@@ -77,11 +77,13 @@ export function warnUnlessFirst(
   reporter: Pick<Reporter, 'warnOnce'>,
 ): void {
   if (!first || strategies.includes(first.name)) return
-  const effect = first.name === stockName ? 'counts no moves' : 'assigns no partitions'
+  const isCustom = first.name !== stockName
+  const effect = isCustom ? 'assigns no partitions' : 'counts no moves'
+  const advice = isCustom ? `. ${customAssignerAdvice}` : ''
   reporter.warnOnce(
     'assignor-not-first',
     { assigner: first.name },
-    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first. ${customAssignerAdvice}`,
+    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first${advice}`,
   )
 }
 

@@ -60,7 +60,10 @@ const warns =
     const warnings = complaintsOf(await deploy(sim, list))
     const named = warnings.map(({ event, assigner }) => `${event} ${assigner}`)
     sim.check('warnings', named, expected)
-    sim.check('suggestions of plansOnly', warnings.filter(({ message }) => /plansOnly/.test(message)).length, 0)
+    const citing = (pattern: RegExp) => warnings.filter(({ message }) => pattern.test(message)).length
+    const ofCustom = list.includes('foreign') ? expected.length : 0
+    sim.check('pointers to the guide', [citing(/migrating/), citing(/package's repository/)], [ofCustom, ofCustom])
+    sim.check('suggestions of plansOnly', citing(/plansOnly/), 0)
   }
 
 const scripts: Scripts = {
