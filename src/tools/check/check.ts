@@ -8,7 +8,7 @@ import { clusterError, rootCause } from '../cluster/failure'
 import { CommandError, UsageError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
 import { type FeatureCheck, handOver, removeCrashed, restartStatic } from './feature-checks'
-import { type Feature, type Finding, failsWith, lineOf, tooFewPartitions, twoOwners, untested } from './findings'
+import { type Feature, type Finding, fails, failsWith, lineOf, tooFewPartitions, twoOwners, untested } from './findings'
 import { CheckGroup } from './group'
 import { Latency, moveCloser } from './latency'
 import { deleteGroup, hasOffsets, useOf } from './own-group'
@@ -30,6 +30,7 @@ const cleanUpMs = 10_000
 const leaveMs = 4000
 
 const noAnswer = 'the broker has not answered'
+const noGroup = fails('it needs a working group')
 
 export interface CheckRequest {
   readonly settings: ConnectionSettings
@@ -168,10 +169,14 @@ export class Check {
    */
   private async attempt(group: CheckGroup, check: FeatureCheck): Promise<Finding> {
     const { signal } = this.request
-    const notReady = () => untested(signal.aborted ? String(signal.reason) : 'it needs a working group')
+    const notReady = () => untested(signal.aborted ? String(signal.reason) : noGroup.seen)
     if (group.running.length === 0) return notReady()
     const { overlaps } = group.owners
-    const finding = await group.settled(this.newLimit()).then(() => this.judge(limit => check(group, limit)), notReady)
+    const settling = this.newLimit()
+    const finding = await group.settled(settling).then(
+      () => this.judge(limit => check(group, limit)),
+      async () => (signal.aborted ? notReady() : untested((await this.latency.excuse(noGroup, settling)).seen)),
+    )
     return { ...(group.owners.overlaps > overlaps ? twoOwners : finding), warnings: group.takeWarnings() }
   }
 

@@ -24,6 +24,8 @@ export interface Finding {
   readonly missed?: string
   /** Whether slow responses alone can cause this failure. */
   readonly mayBeDelay?: boolean
+  /** Whether this failure counts even if the broker has stopped answering meanwhile. */
+  readonly isConclusive?: boolean
   /** The warnings that the consumers logged while the feature was checked. */
   readonly warnings?: readonly string[]
 }
@@ -32,10 +34,13 @@ export const works = (seen: string): Finding => ({ verdict: 'works', seen })
 export const fails = (seen: string): Finding => ({ verdict: 'fails', seen })
 export const untested = (seen: string): Finding => ({ verdict: 'untested', seen })
 export const tooLate = (seen: string): Finding => ({ ...fails(seen), mayBeDelay: true })
+export const conclusive = (seen: string): Finding => ({ ...fails(seen), isConclusive: true })
 
 /** The failure of a step that has thrown. A timeout is no delay if `seen` says that the broker refuses a member. */
 export function failsWith(error: unknown, seen: string): Finding {
   const cause = rootCause(error)
+  const isRefusedForGood = cause.type !== undefined && ['fatal', 'denied'].includes(kindOf(cause))
+  if (isRefusedForGood || cause.name === 'KafkaJSServerDoesNotSupportApiKey') return conclusive(seen)
   const isTimeout = error instanceof TimedOut || (kindOf(cause) === 'unreachable' && !isHangUp(cause))
   const isRefused = kafkaErrorsIn(seen).some(type => !isRebalancing({ type }) && !isMembershipLost({ type }))
   return isTimeout && !isRefused ? tooLate(seen) : fails(seen)
@@ -49,7 +54,7 @@ export const fullSize = 4
 
 export const tooFewPartitions = untested(`too few partitions: name a topic with at least ${fullSize}`)
 export const twoOwners: Finding = {
-  ...fails('two members had the same partition at once'),
+  ...conclusive('two members had the same partition at once'),
   missed: 'records would be handled twice and out of order: do not use this package on this cluster',
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { after, never, pass, timed, useFakeTimers } from '../../group/testing/fake-timers'
 import { refuse } from '../testing/fake-broker'
-import { type Finding, fails, failsWith, twoOwners } from './findings'
+import { type Finding, failsWith, twoOwners } from './findings'
 import type { CheckGroup } from './group'
 import { Latency } from './latency'
 import { scaleOutAndIn } from './scaling'
@@ -16,6 +16,8 @@ const near: Answer = () => after(1)
 const slow: Answer = () => after(900)
 const dead: Answer = () => Promise.reject(connectionRefused)
 const timeout = failsWith(new TimedOut(), 'no end')
+const refusal = failsWith(createErrorFromCode(30), 'the broker answered GROUP_AUTHORIZATION_FAILED')
+const missingRequest = failsWith(new errors.KafkaJSServerDoesNotSupportApiKey('none'), 'not offered')
 
 async function start(answer = near) {
   useFakeTimers()
@@ -55,19 +57,18 @@ test.each([
 })
 
 test.each([
-  ['a refusal', failsWith(createErrorFromCode(30), 'the broker answered GROUP_AUTHORIZATION_FAILED')],
+  ['a refusal', refusal],
   ['a refusal that members retry', failsWith(new TimedOut(), 'joining with 0 and INCONSISTENT_GROUP_PROTOCOL')],
-  ['a missing request', failsWith(new errors.KafkaJSServerDoesNotSupportApiKey('none'), 'not offered')],
+  ['a missing request', missingRequest],
   ['a request at which the broker hangs up', failsWith(new errors.KafkaJSConnectionClosedError('closed'), 'closed')],
-  ['an eager protocol', fails('the broker chose an eager protocol')],
 ])('%s fails on a slow link too', async (_, finding) => {
   const { step } = await start()
   expect(await step(finding, slow)).toMatchObject({ verdict: 'fails', seen: finding.seen })
 })
 
-test('an outage excuses neither two owners nor a later step, and an error response is no outage', async () => {
+test('an outage excuses no two owners, refusal or later step, and an error response is no outage', async () => {
   const { link, step } = await start()
-  expect(await step(twoOwners, dead)).toBe(twoOwners)
+  for (const finding of [twoOwners, refusal, missingRequest]) expect(await step(finding, dead)).toBe(finding)
   link.answer = near
   await pass(1)
   expect(await step(timeout, near)).toBe(timeout)
@@ -80,19 +81,20 @@ test('only a distant check names its round trip, and warns that a service needs 
 })
 
 test.each([
-  [2, 'untested'],
-  [5, 'fails'],
-])('with a slow link in scaling step %i, too many rounds in step 2 give "%s"', async (slowStep, verdict) => {
+  [[2], 'cooperative', 'untested'],
+  [[5], 'cooperative', 'fails'],
+  [[1, 2, 3, 4, 5], 'eager', 'fails'],
+])('with a slow link in the steps %j, many %s rounds in step 2 give "%s"', async (slowSteps, protocol, verdict) => {
   const { latency, link } = await start()
   let step = 0
   const group = {
     owners: { moves: 0, overlaps: 0, interruptions: 0 },
-    running: [],
+    running: [{ rounds: [{ protocol }] }],
     partitionCount: 12,
     roundCount: 0,
     connect: () => ({ start() {}, stop() {}, held: new Set() }),
     settled() {
-      link.answer = ++step === slowStep ? slow : near
+      link.answer = slowSteps.includes(++step) ? slow : near
       group.roundCount += step === 2 ? 20 : 2
       return after(5000)
     },

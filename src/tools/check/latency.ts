@@ -4,7 +4,7 @@ import { typeOf } from '../../cluster/failures'
 import { type Broker, coordinatorTypes } from '../../cluster/requests'
 import type { Coordinator } from '../../group/coordinator'
 import { now, within } from '../../timing'
-import { type Finding, twoOwners, untested } from './findings'
+import { type Finding, untested } from './findings'
 
 export const moveCloser = 'run check closer to the cluster'
 const outage = 'the broker or the link stopped answering: look at the broker, and run check again'
@@ -77,10 +77,10 @@ export class Latency {
 
   /**
    * Makes the failure of a step `untested` if a ping has got no answer during that step. Answers that were slower than
-   * the time limits allow for excuse only what a delay can cause. Two owners of one partition always count as a failure.
+   * the time limits allow for excuse only what a delay can cause. Nothing excuses a conclusive failure.
    */
   async excuse(finding: Finding, { startedAt }: { startedAt: number }): Promise<Finding> {
-    if (finding.verdict !== 'fails' || finding === twoOwners) return finding
+    if (finding.verdict !== 'fails' || finding.isConclusive) return finding
     // The step may have met a dead broker before any ping has.
     await this.ping()
     const pings = this.pings.filter(({ endedAt }) => endedAt >= startedAt)

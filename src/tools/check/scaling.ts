@@ -1,5 +1,5 @@
 import { counted } from '../../report/wording'
-import { type Finding, fails, fullSize, tooFewPartitions, tooLate, twoOwners, works } from './findings'
+import { conclusive, type Finding, fails, fullSize, tooFewPartitions, tooLate, twoOwners, works } from './findings'
 import type { CheckGroup } from './group'
 import type { Latency } from './latency'
 import type { TimeLimit } from './time-limit'
@@ -47,9 +47,10 @@ export async function scaleOutAndIn(
   let sticky: Finding | undefined
   let cooperative: Finding | undefined
   let step = 0
+  const count = () => ({ moves: owners.moves, rounds: group.roundCount, interruptions: owners.interruptions })
+  let before = count()
   for (const { event, fewest } of steps(group)) {
     showProgress(`rebalances, step ${++step} of ${fullSize + 1}`)
-    const before = { moves: owners.moves, rounds: group.roundCount, interruptions: owners.interruptions }
     const limit = newLimit()
     const unsettled = await group.settled(limit).then(
       () => undefined,
@@ -59,6 +60,7 @@ export async function scaleOutAndIn(
     const ofMoves =
       moves > fewest ? fails(`${counted(moves, 'move')} when ${event}, where ${fewest} would do`) : unsettled
     const ofRounds = flawOfRounds(group, before, event) ?? unsettled
+    before = count()
     if (ofMoves && sticky?.verdict !== 'fails') sticky = await latency.excuse(ofMoves, limit)
     if (ofRounds && (cooperative?.verdict !== 'fails' || ofRounds === twoOwners))
       cooperative = await latency.excuse(ofRounds, limit)
@@ -78,7 +80,7 @@ function flawOfRounds(
 ): Finding | undefined {
   if (owners.overlaps > 0) return twoOwners
   if (running.some(({ rounds }) => rounds.some(({ protocol }) => protocol === 'eager')))
-    return fails('the broker chose an eager protocol')
+    return conclusive('the broker chose an eager protocol')
   if (owners.interruptions > before.interruptions)
     return fails('a member had to give up a partition that stayed with it')
   const rounds = roundCount - before.rounds
