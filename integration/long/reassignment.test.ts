@@ -28,7 +28,7 @@ async function moveToNextBroker(partition: number): Promise<void> {
   })
 }
 
-test("with the plain assigner, the leader's and a follower's partitions change their brokers without a join", async () => {
+test("with the plain assigner, the leader's and a follower's partitions change brokers without a join", async () => {
   const plain = { assigner: 'sticky', options: { plansOnly: true }, defaultTimeouts: true } as const
   const group = await startGroup({ topics: { [topic]: 6 }, ...plain }, kafka)
   const members = await group.add('a', 'b')

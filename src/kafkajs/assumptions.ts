@@ -10,7 +10,7 @@
  *   the requests of `Broker`.
  * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and static.test.ts
  *   fails.
- * - `cluster.findBroker` and `cluster.brokerPool.refreshMetadata` are not checked, because only the fallback wraps them
+ * - `cluster.findBroker` and `cluster.brokerPool.refreshMetadata` are not checked, because only the fallback needs them
  *   (`plans-only/former-leaders.ts`). That file also relies on `ConsumerGroup.recoverFromFetch`, which must answer an
  *   error named `KafkaJSBrokerNotFound` with a metadata refresh and no join.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.

@@ -175,6 +175,14 @@ const topicIsRecreated =
 /** The brokers give up the partitions before the metadata lack the topic. So no Fetch finds the topic missing. */
 const giveUpPartitions = (sim: Testbed) => moveAtOnce(sim).then(() => sim.cluster.publish(0))
 
+/** Only the fetches find the topic missing, because the metadata requests after them are cut off. */
+function cutMetadata({ services }: Testbed) {
+  for (const pod of services) {
+    pod.onRequest = (api, link) => api === 'Metadata' && link.reset(true)
+    setTimeout(() => (pod.onRequest = null), 2500)
+  }
+}
+
 /** The former leaders go on serving fetches, so only the ListOffsets after the next rebalance meets them. */
 const leadersChangeBeforeFirstCommit =
   (unsureMs: number): Script =>
@@ -241,11 +249,12 @@ const coordinatorFreezes: Script = async testbed => {
   const sim = testbed(cluster)
   const { follower, growTopic, expectAllHandled } = await startPair(sim)
   await expectAllHandled()
-  void growTopic()
+  const growth = growTopic()
   await new Promise(resolve => follower.atNext('FindCoordinator', resolve))
   follower.onRequest = (api, link) => /Group|Heartbeat/.test(api) && (link.respond = () => {})
   await sleep(100)
   const ms = await sim.time(follower.consumer.disconnect(), 300_000)
+  await growth
   sim.check('disconnect() has waited for a timeout', ms > 30_000, true)
   // The simulation checks kafkajs' timeouts once a second.
   sim.check('disconnect()', ms, atMost(1, 1000))
@@ -341,6 +350,8 @@ const scripts: Scripts = {
   'no more records of a recreated topic are skipped than with stock': topicIsRecreated(),
   'no more records of a recreated topic are skipped than with stock if only the metadata have lacked it':
     topicIsRecreated(giveUpPartitions),
+  'no more records of a recreated topic are skipped than with stock if only a Fetch has missed it':
+    topicIsRecreated(cutMetadata),
   'a pod joins with one rebalance after partitions without a commit have got new leaders':
     leadersChangeBeforeFirstCommit(0),
   "a pod joins with one rebalance while new leaders are unsure of their logs' ends": withoutStock(
