@@ -10,9 +10,9 @@ const planned = (joined: string[], left: string[], unreadableMembers: { memberId
   report({ plan: { joined, left, unreadableMembers } as unknown as GroupPlanReport })
 
 /** The warning, or null, for each of the reports, which arrive 100 ms apart. */
-function warningsFor(limits: StormLimits, reports: RebalanceReport[]) {
+function warningsFor(limits: StormLimits, reports: RebalanceReport[], isPlansOnly = false) {
   const watch = new StormWatch()
-  return reports.map((each, i) => watch.observe(each, i * 100, limits))
+  return reports.map((each, i) => watch.observe(each, i * 100, limits, isPlansOnly))
 }
 
 const times = (count: number, each = report()) => Array<RebalanceReport>(count).fill(each)
@@ -42,4 +42,29 @@ test.each([
   ['nothing known', report(), /not known to this member/],
 ])('names the cause: %s', (_, seen, cause) => {
   expect(warningsFor({ rebalances: 2 }, times(3, seen))[2]?.cause).toMatch(cause)
+})
+
+const unchanged = planned([], [])
+const manyPods = Array.from({ length: 30 }, (_, i) => `pod-${i}`)
+
+test.each([
+  ['one member has joined', planned(['x'], [])],
+  ['many members have joined at once', planned(manyPods, [])],
+])('does not blame the membership for a storm that goes on after %s', (_, change) => {
+  const causeWith = (isPlansOnly: boolean) => warningsFor({}, [change, ...times(50, unchanged)], isPlansOnly)[50]?.cause
+  expect(causeWith(true)).toMatch(/rethrows the error of an earlier commit or heartbeat.*a topic has grown/)
+  expect(causeWith(false)).toMatch(/^not known/)
+})
+
+test.each([true, false])('blames the membership if each change takes two rebalances (plansOnly: %s)', isPlansOnly => {
+  const reports = Array.from({ length: 26 }, () => [planned(['x'], ['y']), unchanged]).flat()
+  expect(warningsFor({}, reports, isPlansOnly)[50]?.cause).toMatch(/membership keeps changing: 26 joined, 26 left/)
+})
+
+test.each([
+  ['has lost its membership', lost],
+  ['led the first round', unchanged],
+])('with plansOnly, a follower that %s blames no handler, because it cannot see who joins', (_, first) => {
+  const reports = [first, ...times(11, report({ finished: null, gained: { t: [1] } }))]
+  expect(warningsFor({}, reports, true)[11]?.cause).toMatch(/^not known/)
 })

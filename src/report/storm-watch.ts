@@ -29,6 +29,7 @@ export class StormWatch {
    * round, which belongs to the hand-over and is not counted.
    */
   private expectsDeparture = false
+  private wasLeader = false
   private silentUntil = Number.NEGATIVE_INFINITY
 
   /** Records a report. Returns the warning if a limit is exceeded, but at most once per `windowMs`. */
@@ -36,14 +37,15 @@ export class StormWatch {
     const { rebalances: maxRebalances = 50, moves: maxMoves = 10, windowMs = 600_000 } = limits
     this.seen = this.seen.filter(({ at }) => at > now - windowMs)
     const handOver = report.plan?.handOver
-    this.seen.push(summarize(report, now, Boolean(handOver) || this.expectsDeparture))
+    this.seen.push(summarize(report, now, Boolean(handOver) || this.expectsDeparture, this.wasLeader))
+    this.wasLeader = report.plan !== null
     this.expectsDeparture = Boolean(handOver?.leaving.length)
     if (now < this.silentUntil) return null
     const { partition, moves } = this.mostMoved(maxMoves)
     const rebalances = this.seen.filter(({ isCounted }) => isCounted).length
     if (rebalances <= maxRebalances && !partition) return null
     this.silentUntil = now + windowMs
-    const cause = this.cause(isPlansOnly)
+    const cause = this.cause(rebalances, isPlansOnly)
     const what = partition
       ? `${partition} was assigned or revoked ${moves} times`
       : `The group rebalanced ${rebalances} times`
@@ -64,7 +66,7 @@ export class StormWatch {
   }
 
   /** The likely cause of the frequent rebalances, as text for the log. Inferred from this member's own reports only. */
-  private cause(isPlansOnly: boolean): string {
+  private cause(rebalances: number, isPlansOnly: boolean): string {
     const sum = (of: (seen: RoundSummary) => number) => this.seen.reduce((total, seen) => total + of(seen), 0)
     const losses = sum(seen => Number(seen.lostMembership))
     const limit = isPlansOnly
@@ -74,13 +76,18 @@ export class StormWatch {
       return `this member lost its membership ${losses} times: its process was paused, or its handlers take longer than ${limit}`
     const joined = sum(seen => seen.joined)
     const left = sum(seen => seen.left)
-    if (joined + left > 0)
+    // Only the leader sees who joins and leaves. It rules the membership out if that can have caused fewer than a third
+    // of its rebalances. Members that join or leave in the same round cause only one.
+    const isMembershipRuledOut = sum(seen => Number(seen.membersMayHaveChanged)) * 3 < rebalances - losses
+    if (joined + left > 0 && !isMembershipRuledOut)
       return (
         `the membership keeps changing: ${joined} joined, ${left} left; look for restarts, failing liveness probes, sessions ` +
         'that time out'
       )
     const unreadable = [...new Set(this.seen.flatMap(seen => seen.unreadable))]
     if (unreadable.length > 0) return `the metadata of ${unreadable.slice(0, 3).join(', ')} cannot be read`
+    if (isPlansOnly && isMembershipRuledOut)
+      return 'a handler rethrows the error of an earlier commit or heartbeat (catch and log that error), or a topic has grown'
     return 'not known to this member; the log of the leader says who joined and left'
   }
 }
@@ -91,6 +98,7 @@ const summarize = (
   { plan, finished, gained, revoked, lostMembership }: RebalanceReport,
   at: number,
   isHandOver: boolean,
+  wasLeader: boolean,
 ) => ({
   at,
   /**
@@ -102,5 +110,7 @@ const summarize = (
   lostMembership,
   joined: plan?.joined.length ?? 0,
   left: plan?.left.length ?? 0,
+  /** Whether the leader has seen a member join or leave, or is new as leader and does not know the previous members. */
+  membersMayHaveChanged: plan !== null && (plan.joined.length + plan.left.length > 0 || !wasLeader),
   unreadable: plan?.unreadableMembers.map(({ memberId }) => memberId) ?? [],
 })

@@ -139,11 +139,52 @@ const storm: Script = async testbed => {
   sim.check('blamed', blamed, [['sessionTimeout']])
 }
 
+const churns: Record<string, (group: Group) => Promise<unknown>> = {
+  async 'a crash loop'({ nextCall, last }) {
+    nextCall.set(last, () => fail('the database is away'))
+    await sleep(10_000)
+  },
+  async 'a restless autoscaler'({ add }) {
+    const added = await Promise.all([add(), add()])
+    await sleep(5000)
+    await Promise.all(added.map(({ consumer }) => consumer.disconnect()))
+    await sleep(5000)
+  },
+}
+
+/** The followers warn too, because their partitions move often, but only the leader sees who joins and leaves. */
+const stormOfChanges =
+  (kind: Kind, churn: (group: Group) => Promise<unknown>): Script =>
+  async testbed => {
+    const group = await settledGroup(testbed, 3, { ...kind, ...quick, retry: { retries: 0, initialRetryTime: 2000 } })
+    for (const _ of range(30)) await churn(group)
+    const causesOf = ({ lines }: Service) =>
+      lines.filter(({ event }) => event === 'rebalance-storm').map(({ cause }) => String(cause).split(/[:;]/)[0])
+    group.sim.check('the leader says', causesOf(group.first), ['the membership keeps changing'])
+    group.sim.check('a follower says', causesOf(group.last), ['not known to this member'])
+  }
+
+/** The pods take turns as the leader, and a new leader does not know the previous members. */
+const allPodsCrash: Script = async testbed => {
+  const sim = testbed({ assigner: 'sticky', partitions: 12, records: 1, initialDelay: 3000 })
+  const options = { assignor: { plansOnly: true }, retry: { retries: 1 } }
+  for (const _ of range(4)) void sim.start({ eachMessage: () => fail('the database is away') }, options)
+  await sleep(300_000)
+  const causes = logged(sim, 'rebalance-storm').map(({ cause }) => String(cause))
+  sim.check('warnings', causes.length, 4)
+  sim.check(
+    'other causes',
+    causes.filter(cause => !/membership keeps changing|who joined and left/.test(cause)),
+    [],
+  )
+}
+
 const scripts: Scripts = {
   'a leader that was expelled logs no time': expelledLeader,
   'a leader that has just joined logs no time': newLeader,
   'a long cooperative rebalance is not logged as short because a request was repeated': brokenRound,
   'the storm warning of the plain assigner blames sessionTimeout': storm,
+  'the storm warning of the plain assigner names no rethrown commit if all pods keep crashing': allPodsCrash,
 }
 for (const [name, kind] of Object.entries(eagerKinds))
   scripts[`a rebalance that waits 12 s for its leader is not logged as 0.0 s, with ${name}`] = slowLeader(kind)
@@ -153,6 +194,9 @@ for (const [name, kind] of Object.entries({ ...eagerKinds, cooperativeStickyAssi
       kind,
       absence,
     )
+for (const [name, kind] of Object.entries({ 'the plain assigner': plain, cooperativeStickyAssignor: cooperative }))
+  for (const [cause, churn] of Object.entries(churns))
+    scripts[`the storm warning blames the membership for ${cause}, with ${name}`] = stormOfChanges(kind, churn)
 
 export default Object.fromEntries(
   Object.entries(scripts).map(([name, script]) => [`reports: ${name}`, withoutStock(script)]),
