@@ -1,6 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
 import type { Broker, JoinGroupRequest, SyncGroupRequest } from '../../cluster/requests'
 import { fakeGroup, groupMember, joined, kafkaError, synced, t } from '../../group/testing/fake-group'
+import { pass } from '../../group/testing/fake-timers'
 import type { RebalanceReport } from '../../report/rebalance-report'
 import { FetchGate } from './fetch-gate'
 import { PlansOnlyMember } from './plans-only-member'
@@ -8,8 +9,8 @@ import { PlansOnlyMember } from './plans-only-member'
 /** The member `a` under kafkajs' own loop. `roundLedBy()` sends the requests of a round, and returns its report. */
 function start() {
   const reports: RebalanceReport[] = []
-  const onPartitionsAssigned = jest.fn()
-  const { group, broker } = fakeGroup({ onRebalance: report => reports.push(report), onPartitionsAssigned })
+  const callbacks = { onPartitionsAssigned: jest.fn(), onPartitionsRevoked: jest.fn() }
+  const { group, broker } = fakeGroup({ onRebalance: report => reports.push(report), ...callbacks })
   broker.syncGroup.mockResolvedValue(synced(t(0)))
   const listener = { joining() {}, refused() {}, synced() {}, started() {}, ended() {} }
   const member = new PlansOnlyMember(group, new FetchGate(), listener)
@@ -21,7 +22,7 @@ function start() {
     await coordinator.syncGroup({ memberId: 'a', generationId: reports.length + 1 } as SyncGroupRequest)
     return reports.at(-1)
   }
-  return { broker, coordinator, reports, onPartitionsAssigned, roundLedBy }
+  return { broker, member, coordinator, reports, ...callbacks, roundLedBy }
 }
 
 test('a plan whose SyncGroup failed is not reported with the next round', async () => {
@@ -31,6 +32,17 @@ test('a plan whose SyncGroup failed is not reported with the next round', async 
   await roundLedBy('b')
   expect(reports).toMatchObject([{ role: 'follower', plan: null, finished: null }])
   expect(onPartitionsAssigned.mock.calls).toMatchObject([[{ memberId: 'a' }]])
+})
+
+test('a repeated round is reported once, but calls onPartitionsAssigned for the partitions that it has revoked', async () => {
+  const { member, reports, onPartitionsAssigned, onPartitionsRevoked, roundLedBy } = start()
+  await roundLedBy('b').then(() => pass(1))
+  await roundLedBy('b').then(() => pass(1))
+  const call = [{ generation: 1, partitions: { t: [0] } }]
+  expect(reports).toHaveLength(1)
+  expect(onPartitionsRevoked.mock.calls).toMatchObject([call])
+  expect(onPartitionsAssigned.mock.calls).toMatchObject([call, call])
+  expect(member.assigned).toEqual(t(0))
 })
 
 test('a new leader reports that the former one has left, but not after a restart', async () => {

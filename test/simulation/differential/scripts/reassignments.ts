@@ -333,6 +333,17 @@ const followersTopicGrows: Script = async testbed => {
   sim.expect({ joinsInFetches: some })
 }
 
+/** Retention has deleted the committed offset. Unlike a former leader's error, that one has to reach kafkajs. */
+const offsetIsOutOfRange: Script = async testbed => {
+  const sim = testbed({ assigner: 'sticky', records: 10 })
+  sim.commit(0, 2)
+  sim.partition().start = 5
+  sim.recorder.add({ type: 'reset', topic, partition: 0, offset: 5 })
+  await sim.start({}, plain)
+  await sleep(20_000)
+  sim.expect({ offsets: range(5, 5), crashes: 0 })
+}
+
 const scripts: Scripts = {
   '4 pods rebalance as rarely as with stock while partitions move one by one': costsAsWithStock(4, moveOneByOne),
   '12 pods rebalance as rarely as with stock while partitions move one by one': costsAsWithStock(12, moveOneByOne),
@@ -364,6 +375,7 @@ const scripts: Scripts = {
   'reading goes on if the topic grows while a new coordinator loads': withoutStock(coordinatorLoads(2, 'growTopic')),
   'reading goes on if the topic grows while the same coordinator loads': withoutStock(coordinatorLoads(1, 'growTopic')),
   'disconnect() takes no longer than with stock if the coordinator freezes': coordinatorFreezes,
+  'an offset out of range is reset as with stock': offsetIsOutOfRange,
   'a scale-out logs no more errors than with stock': scaleOut,
   'moves call no callback, and leave no trace in the next report': withoutStock(reportsOnlyRebalances),
   'a follower that joins from within a fetch during a rebalance keeps its share': withoutStock(growsInRebalance),
