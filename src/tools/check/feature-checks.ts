@@ -41,12 +41,14 @@ export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Fin
     const timeoutMs = defaultHandOverMs + group.allowanceMs
     const { outcome } = await limit.wait(old.assignor.handOver({ timeoutMs }), 'the hand-over has not ended')
     if (outcome === 'timeout') return tooLate(`handOver() timed out after ${Math.round(timeoutMs / 1000)} s`)
+    // A member that hands over has a short session, which can expire on a slow link.
+    if (outcome === 'stopped') return tooLate('handOver() ended with "stopped"')
     if (outcome !== 'complete') return fails(`handOver() ended with "${outcome}"`)
   } finally {
     void old.stop()
   }
   await group.settled(limit)
-  // A member that hands over has a short session, which can expire on a slow link.
+  // The old member's short session can also expire just as its hand-over ends.
   if (!hasExactly(successor, ids)) return tooLate('the new member did not get exactly the partitions of the old one')
   return works(`${partitions(ids.length)} went straight from an old member to its successor`)
 }

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { after, never, pass, timed, useFakeTimers } from '../../group/testing/fake-timers'
 import { refuse } from '../testing/fake-broker'
+import { handOver } from './feature-checks'
 import { type Finding, failsWith, twoOwners } from './findings'
 import type { CheckGroup } from './group'
 import { Latency } from './latency'
@@ -64,6 +65,17 @@ test.each([
 ])('%s fails on a slow link too', async (_, finding) => {
   const { step } = await start()
   expect(await step(finding, slow)).toMatchObject({ verdict: 'fails', seen: finding.seen })
+})
+
+test("a hand-over in which the old member's short session expires is untested only on a slow link", async () => {
+  const old = { held: new Set(), assignor: { handOver: async () => ({ outcome: 'stopped' }) }, stop() {} }
+  const successor = { rounds: [{}], assignor: { status: () => ({ handOver: 'waiting' }) } }
+  const group = { running: [old], allowanceMs: 0, connect: () => ({ start: () => successor }) }
+  const finding = await handOver(group as unknown as CheckGroup, new TimeLimit(Number.POSITIVE_INFINITY))
+  const { step } = await start()
+  expect(await step(finding, near)).toMatchObject({ verdict: 'fails' })
+  const seen = expect.stringMatching(/ended with "stopped".*run check closer/)
+  expect(await step(finding, slow)).toEqual({ verdict: 'untested', seen })
 })
 
 test('an outage excuses no two owners, refusal or later step, and an error response is no outage', async () => {

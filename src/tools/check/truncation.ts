@@ -2,7 +2,7 @@ import { isTransient } from '../../cluster/failures'
 import { type Address, type Broker, errorOf, isolationLevels, type PartitionResults } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
 import { CommandError } from '../command'
-import { type Finding, fails, failsWith, untested, works } from './findings'
+import { conclusive, type Finding, fails, failsWith, untested, works } from './findings'
 
 /** The special timestamps with which ListOffsets asks for the start and the end of a log. */
 export const [earliest, latest] = [-2, -1]
@@ -29,16 +29,19 @@ export async function findEpochEnd(
   // later, so the broker should be able to say where epoch 0 ends.
   const empty = { leader: cluster.leaderOf(topic, 0) ?? null, partition: 0, lastEpoch: 0, nextOffset: 0n }
   const { leader, partition, lastEpoch: epoch, nextOffset } = batch ?? empty
-  if (epoch < 0) return fails('the record batches have no leader epoch')
+  if (epoch < 0) return conclusive('the record batches have no leader epoch')
   try {
     const topics = [{ topic, partitions: [{ partition, epoch }] }]
     const { responses } = await retrying(() => cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics })))
-    const end = BigInt(responses[0]?.partitions[0]?.offset ?? -1)
+    const answer = responses[0]?.partitions[0]
+    const end = BigInt(answer?.offset ?? -1)
+    // An error code here means that the partition's leader is changing, which an outage can cause.
+    const failure = answer?.errorCode ? fails : conclusive
     if (end < 0n)
-      return (batch ? fails : untested)(
+      return (batch ? failure : untested)(
         `OffsetForLeaderEpoch names no end for the epoch ${batch ? 'of the last record' : 'of an empty partition'}`,
       )
-    if (end < nextOffset) return fails(`OffsetForLeaderEpoch ends epoch ${epoch} before its records`)
+    if (end < nextOffset) return conclusive(`OffsetForLeaderEpoch ends epoch ${epoch} before its records`)
     return works(`the broker says where a leader epoch ends${batch ? '' : ' (the topic has no record to compare)'}`)
   } catch (error) {
     return failsWith(error, `OffsetForLeaderEpoch: ${explain(error)}`)
