@@ -6,7 +6,10 @@ import { environment } from '../permissions'
 import { stockName } from '../protocol'
 import type { Reporter } from '../report/reporter'
 
-/** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
+/**
+ * If this environment variable is 1, kafkajs runs its own consume loop. This package still computes the assignments,
+ * and keeps kafkajs from joining again when a partition changes its broker.
+ */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
 /**

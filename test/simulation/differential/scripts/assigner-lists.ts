@@ -41,6 +41,19 @@ const twoDeploysAndBack =
     sim.expect({ unhandled: 0, duplicates: 0, crashes: 0, members: 2 })
   }
 
+/** The old pods list round robin before their own assigner, so the group has never used the latter. */
+const replacesLongList =
+  (list: List, protocol: string): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 6 })
+    await deploy(sim, ['stock', 'foreign'])
+    await start(sim, list)
+    await start(sim, list)
+    await sim.services[0]!.consumer.disconnect()
+    await sleep(5000)
+    sim.check('protocol during the deploy', sim.group.protocol, protocol)
+  }
+
 const isRefused =
   (ours: Assigner): Script =>
   async testbed => {
@@ -71,6 +84,14 @@ const scripts: Scripts = {
   'two deploys replace a custom assigner with the cooperative one, and two roll back': twoDeploysAndBack(
     'cooperative',
     'cooperative-sticky',
+  ),
+  'the group keeps its assigner during a deploy with the whole old list': replacesLongList(
+    ['sticky', 'stock', 'foreign'],
+    'RoundRobinAssigner',
+  ),
+  'the group changes its assigner during a deploy with a part of the old list': replacesLongList(
+    ['sticky', 'foreign'],
+    'Foreign',
   ),
   'a plain pod that the group refuses says what to do before it crashes': isRefused('sticky'),
   'a cooperative pod that the group refuses says what to do': isRefused('cooperative'),

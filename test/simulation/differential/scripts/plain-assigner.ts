@@ -1,6 +1,8 @@
 // What `stickyAssignor({ plansOnly: true })` changes for a running service, as its checklist in docs/migrating.md says.
-import { quick, range, sleep } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { errors } from '../../kafka/protocol'
+import { type Expected, quick, range, sleep } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
+import { offsetsAfter, type Row, rowOf, withDatabase } from '../stores'
 import { supervise } from '../supervise'
 
 const plain = { ...quick, assignor: { plansOnly: true } }
@@ -33,7 +35,40 @@ const oneMorePod: Script = async testbed => {
   sim.check('partitions of the new pod', newPod.assigned.length, 0)
 }
 
+/** A pod writes its buffer every 10 s. Its JoinGroup fails, so the callbacks run, but kafkajs keeps its positions. */
+const buffersInFailedRound = (discards: boolean, lost: Expected) =>
+  withoutStock(async testbed => {
+    const { sim, database } = withDatabase(testbed, { assigner: 'sticky' })
+    const buffer: Row[] = []
+    const onPartitionsAssigned = () => discards && buffer.splice(0)
+    const pod = sim.service({ assignor: { plansOnly: true, onPartitionsAssigned } })
+    setInterval(() => {
+      const rows = buffer.splice(0)
+      database.write(...rows)
+      if (rows.length > 0) pod.consumer.commitOffsets(offsetsAfter(...rows)).catch(() => {})
+    }, 10_000)
+    await pod.start({ autoCommit: false, eachMessage: payload => buffer.push(rowOf(payload)) })
+    const end = sim.stream(200)
+    await sleep(12_000)
+    sim.cluster.refusals.heartbeat = errors.rebalanceInProgress
+    pod.atNext('JoinGroup', () => {
+      sim.cluster.refusals.heartbeat = 0
+      sim.cluster.moveCoordinator(1, 6000)
+    })
+    await sleep(30_000).then(end)
+    await sleep(30_000)
+    sim.check('lost', database.lost, lost)
+  })
+
 export default {
+  'plain assigner: a callback that discards buffered records loses them after a failed round': buffersInFailedRound(
+    true,
+    count => count > 0,
+  ),
+  'plain assigner: a service that keeps its buffered records loses none after a failed round': buffersInFailedRound(
+    false,
+    0,
+  ),
   'plain assigner: the partitions of a pod that dies at each start stay unread': diesAtEachStart,
   'plain assigner: a new pod gets no partition while each of the others has one': oneMorePod,
 } satisfies Scripts
