@@ -62,9 +62,11 @@ test.each([true, false])('blames the membership if each change takes two rebalan
 })
 
 test.each([
-  ['has lost its membership', lost],
-  ['led the first round', unchanged],
-])('with plansOnly, a follower that %s blames no handler, because it cannot see who joins', (_, first) => {
-  const reports = [first, ...times(11, report({ finished: null, gained: { t: [1] } }))]
-  expect(warningsFor({}, reports, true)[11]?.cause).toMatch(/^not known/)
+  ['keeps losing its membership', [...times(20, unfinished), ...times(9, lost)]],
+  [
+    'was the leader, and keeps restarting',
+    [...times(8, unchanged), ...times(11, { ...unfinished, gained: { t: [1] } })],
+  ],
+])('with plansOnly, a follower that %s blames no handler', (_, reports) => {
+  expect(warningsFor({ rebalances: 8 }, reports, true).at(-1)?.cause).toMatch(/^not known/)
 })

@@ -45,7 +45,8 @@ export class StormWatch {
     const rebalances = this.seen.filter(({ isCounted }) => isCounted).length
     if (rebalances <= maxRebalances && !partition) return null
     this.silentUntil = now + windowMs
-    const cause = this.cause(rebalances, isPlansOnly)
+    // A partition that keeps moving points to the membership, whatever this member has seen of it.
+    const cause = this.cause(isPlansOnly, !partition && this.rulesOutMembership())
     const what = partition
       ? `${partition} was assigned or revoked ${moves} times`
       : `The group rebalanced ${rebalances} times`
@@ -65,8 +66,17 @@ export class StormWatch {
     return most
   }
 
+  /**
+   * Whether joins and leaves explain fewer than a third of the rebalances that this member has led. Members that join
+   * or leave in the same round explain only one rebalance.
+   */
+  private rulesOutMembership(): boolean {
+    const led = this.seen.filter(({ isCounted, lostMembership }) => isCounted && !lostMembership)
+    return this.seen.filter(({ membersMayHaveChanged }) => membersMayHaveChanged).length * 3 < led.length
+  }
+
   /** The likely cause of the frequent rebalances, as text for the log. Inferred from this member's own reports only. */
-  private cause(rebalances: number, isPlansOnly: boolean): string {
+  private cause(isPlansOnly: boolean, isMembershipRuledOut: boolean): string {
     const sum = (of: (seen: RoundSummary) => number) => this.seen.reduce((total, seen) => total + of(seen), 0)
     const losses = sum(seen => Number(seen.lostMembership))
     const limit = isPlansOnly
@@ -76,9 +86,6 @@ export class StormWatch {
       return `this member lost its membership ${losses} times: its process was paused, or its handlers take longer than ${limit}`
     const joined = sum(seen => seen.joined)
     const left = sum(seen => seen.left)
-    // Only the leader sees who joins and leaves. It rules the membership out if that can have caused fewer than a third
-    // of its rebalances. Members that join or leave in the same round cause only one.
-    const isMembershipRuledOut = sum(seen => Number(seen.membersMayHaveChanged)) * 3 < rebalances - losses
     if (joined + left > 0 && !isMembershipRuledOut)
       return (
         `the membership keeps changing: ${joined} joined, ${left} left; look for restarts, failing liveness probes, sessions ` +

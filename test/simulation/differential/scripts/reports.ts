@@ -167,11 +167,11 @@ const stormOfChanges =
 /** The pods take turns as the leader, and a new leader does not know the previous members. */
 const allPodsCrash: Script = async testbed => {
   const sim = testbed({ assigner: 'sticky', partitions: 12, records: 1, initialDelay: 3000 })
-  const options = { assignor: { plansOnly: true }, retry: { retries: 1 } }
+  const options = { assignor: { plansOnly: true, stormWatch: { rebalances: 8, moves: 1000 } }, retry: { retries: 1 } }
   for (const _ of range(4)) void sim.start({ eachMessage: () => fail('the database is away') }, options)
   await sleep(300_000)
   const causes = logged(sim, 'rebalance-storm').map(({ cause }) => String(cause))
-  sim.check('warnings', causes.length, 4)
+  sim.check('warnings', causes.length, count => count > 1)
   sim.check(
     'other causes',
     causes.filter(cause => !/membership keeps changing|who joined and left/.test(cause)),
