@@ -7,6 +7,7 @@ import { type Assigner, joinInFetchLine, type RunOptions, Service, type ServiceO
 import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { Partition } from '../kafka/cluster'
 import type { BatchOptions } from '../kafka/log'
+import { errors } from '../kafka/protocol'
 import { sleep } from '../runtime/clock'
 import { Host, place } from '../runtime/host'
 import type { Link } from '../runtime/network'
@@ -175,6 +176,18 @@ export class Testbed extends Simulation {
   growTopics(...moving: Partition[]) {
     for (const partition of moving) this.reassign(partition)
     for (const [name, { length }] of this.cluster.topics) this.createTopic(name, length + 1)
+  }
+
+  /** Makes a pod join again, and calls `fault` as its request of the type `api` arrives. */
+  inNextRound(pod: Service, api: string, fault: () => unknown): Promise<unknown> {
+    const { refusals } = this.cluster
+    refusals.heartbeat = errors.rebalanceInProgress
+    return new Promise(resolve =>
+      pod.atNext(api, () => {
+        refusals.heartbeat = 0
+        resolve(fault())
+      }),
+    )
   }
 
   /** Holds the next response on a connection back for `ms`. */

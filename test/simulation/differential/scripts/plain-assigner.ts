@@ -1,5 +1,4 @@
 // What `stickyAssignor({ plansOnly: true })` changes for a running service, as its checklist in docs/migrating.md says.
-import { errors } from '../../kafka/protocol'
 import { type Expected, quick, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { offsetsAfter, type Row, rowOf, withDatabase } from '../stores'
@@ -50,11 +49,7 @@ const buffersInFailedRound = (discards: boolean, lost: Expected) =>
     await pod.start({ autoCommit: false, eachMessage: payload => buffer.push(rowOf(payload)) })
     const end = sim.stream(200)
     await sleep(12_000)
-    sim.cluster.refusals.heartbeat = errors.rebalanceInProgress
-    pod.atNext('JoinGroup', () => {
-      sim.cluster.refusals.heartbeat = 0
-      sim.cluster.moveCoordinator(1, 6000)
-    })
+    void sim.inNextRound(pod, 'JoinGroup', () => sim.cluster.moveCoordinator(1, 6000))
     await sleep(30_000).then(end)
     await sleep(30_000)
     sim.check('lost', database.lost, lost)

@@ -30,17 +30,6 @@ function restoreAtGroupJoin(service: Service, restore: (ids: readonly number[]) 
   })
 }
 
-/** Makes a pod join again, and calls `fault` as its request of the type `api` arrives. */
-function inNextRound({ cluster }: Testbed, pod: Service, api: string, fault: () => unknown): Promise<unknown> {
-  cluster.refusals.heartbeat = rebalanceInProgress
-  return new Promise(resolve =>
-    pod.atNext(api, () => {
-      cluster.refusals.heartbeat = 0
-      resolve(fault())
-    }),
-  )
-}
-
 /** What happens once the `first` pod runs. `start` starts another. */
 type Trouble = (sim: Testbed, first: Service, start: () => Promise<Service>) => unknown
 
@@ -69,7 +58,7 @@ const roundIsForgotten: Trouble = async (sim, first) => {
 
 const coordinatorLoads: Trouble = async (sim, first) => {
   await sleep(5000)
-  void inNextRound(sim, first, 'JoinGroup', () => sim.cluster.moveCoordinator(1, 20_000))
+  void sim.inNextRound(first, 'JoinGroup', () => sim.cluster.moveCoordinator(1, 20_000))
 }
 
 /** The member is removed and its next JoinGroup fails, so kafkajs sends no LeaveGroup at the stop(). */
@@ -97,7 +86,7 @@ const connectsAtHeartbeats: Trouble = (_, first) => first.on('HEARTBEAT', first.
 
 const connectsAfterFailedSync: Trouble = (sim, first, start) => {
   connectsAtHeartbeats(sim, first, start)
-  void inNextRound(sim, first, 'SyncGroup', () => first.sent('SyncGroup').at(-1)!.link.reset(true))
+  void sim.inNextRound(first, 'SyncGroup', () => first.sent('SyncGroup').at(-1)!.link.reset(true))
 }
 
 /**
@@ -279,7 +268,7 @@ const coordinatorLoadsAtSync: Script = async testbed => {
   const end = sim.stream(500)
   const pod = await lockingPods(sim).start()
   await sleep(10_000)
-  await inNextRound(sim, pod, 'SyncGroup', () => (refusals.group = loadInProgress))
+  await sim.inNextRound(pod, 'SyncGroup', () => (refusals.group = loadInProgress))
   await sleep(20_000)
   refusals.group = 0
   await sleep(100_000).then(end)
