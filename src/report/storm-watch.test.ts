@@ -51,14 +51,17 @@ test.each([
   ['one member has joined', planned(['x'], [])],
   ['many members have joined at once', planned(manyPods, [])],
 ])('does not blame the membership for a storm that goes on after %s', (_, change) => {
-  const causeWith = (isPlansOnly: boolean) => warningsFor({}, [change, ...times(50, unchanged)], isPlansOnly)[50]?.cause
+  const causeWith = (isPlansOnly: boolean) =>
+    warningsFor({ rebalances: 50 }, [change, ...times(50, unchanged)], isPlansOnly)[50]?.cause
   expect(causeWith(true)).toMatch(/rethrows the error of an earlier commit or heartbeat.*a topic has grown/)
   expect(causeWith(false)).toMatch(/^not known/)
 })
 
 test.each([true, false])('blames the membership if each change takes two rebalances (plansOnly: %s)', isPlansOnly => {
   const reports = Array.from({ length: 26 }, () => [planned(['x'], ['y']), unchanged]).flat()
-  expect(warningsFor({}, reports, isPlansOnly)[50]?.cause).toMatch(/membership keeps changing: 26 joined, 26 left/)
+  expect(warningsFor({ rebalances: 50 }, reports, isPlansOnly)[50]?.cause).toMatch(
+    /membership keeps changing: 26 joined, 26 left/,
+  )
 })
 
 test.each([
@@ -68,5 +71,5 @@ test.each([
     [...times(8, unchanged), ...times(11, { ...unfinished, gained: { t: [1] } })],
   ],
 ])('with plansOnly, a follower that %s blames no handler', (_, reports) => {
-  expect(warningsFor({ rebalances: 8 }, reports, true).at(-1)?.cause).toMatch(/^not known/)
+  expect(warningsFor({ rebalances: 8, moves: 10 }, reports, true).at(-1)?.cause).toMatch(/^not known/)
 })
