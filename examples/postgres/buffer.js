@@ -65,6 +65,7 @@ function forgetOffsets({ partitions }) {
 }
 
 const assignor = cooperativeStickyAssignor({
+  // Rebalance listeners must only observe: see the package's docs/api.md#servicekeepsuncommittedrecords.
   serviceKeepsUncommittedRecords: true,
   onPartitionsRevoked: event => flush().finally(() => forgetOffsets(event)),
   onPartitionsLost: forgetOffsets,

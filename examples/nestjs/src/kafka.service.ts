@@ -14,7 +14,8 @@ export class KafkaService {
 
   constructor(config: ConfigService) {
     this.assignor = cooperativeStickyAssignor({
-      // Nest's REBALANCING listener only sets a status, so the handlers need not pause for that listener.
+      // Rebalance listeners and subscribers of server.status must only observe rebalances. See the package's
+      // docs/api.md#servicekeepsuncommittedrecords.
       serviceKeepsUncommittedRecords: true,
       // The id of this deploy. Leave it unset in a Kubernetes Deployment, and in development.
       version: config.get<string>('DEPLOY_ID'),

@@ -70,6 +70,7 @@ export type Expected =
 /** The figure must be equal in both runs. */
 export const asStock = Symbol('as stock')
 export const aboveStock = (ours: number, stock: number) => ours > stock
+export const some = (ours: number) => ours > 0
 export const below = (limit: number) => (ours: number) => ours < limit
 /** `atMost(1.1, 5)` allows 1.1 times stock's value plus 5. */
 export const atMost =

@@ -2,7 +2,7 @@
 // checklist. Each mistake is followed by its remedies.
 import type { AssignorOptions, PartitionsEvent } from '../../../../src'
 import type { EachBatch, EachMessage, Service } from '../../driver/service'
-import { aboveStock, after, at, below, type Expected, range, sleep, topic } from '../helpers'
+import { aboveStock, after, at, below, type Expected, range, sleep, some, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { logsJoins, offsetsAfter, type Row, rowOf, rowsOf, withDatabase, withoutListeners } from '../stores'
 import type { Testbed } from '../testbed'
@@ -272,8 +272,6 @@ const stopsWithinBatch: Script = async testbed => {
   sim.expect({ unhandled: some })
   sim.check('the last offsetLag is 0', service.emitted('END_BATCH_PROCESS').at(-1)!.offsetLag === '0', false)
 }
-
-const some = (count: number) => count > 0
 
 export default {
   'checklist: a handler that only skips its commit loses records': commitsOnSuccess(

@@ -3,7 +3,7 @@
 import type { AssignorOptions, RebalanceReport } from '../../../../src'
 import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { at, atMost, below, range, sleep, topic } from '../helpers'
+import { at, atMost, below, range, sleep, some, topic } from '../helpers'
 import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne, moveWithStaleMetadata } from '../maintenance'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
@@ -16,7 +16,6 @@ const withJoins: Setup = {
   breaks: { repeatedWithoutCause: "kafkajs' loop repeats records when it joins from within a fetch" },
 }
 const startingTogether: Setup = { ...cluster, partitions: 12, initialDelay: 3000 }
-const some = (count: number) => count > 0
 
 const costsAsWithStock =
   (pods: number, maintenance: Maintenance): Script =>
