@@ -7,10 +7,13 @@ import {
   cooperativeRecipes,
   editedCopy,
   hold,
+  type Recipe,
+  recipes,
   startWorking,
   type Testbed,
   testRecipe,
 } from '../../test/support/postgres-recipe'
+import { rewind } from '../../test/support/rewind'
 import { sharedAdmin } from '../../test/support/shared-kafka'
 import { linesOf } from '../../test/support/shutdown'
 import { removeOnExit } from '../../test/support/watchdog'
@@ -134,4 +137,56 @@ testRecipe('own-offsets.js', 'a group that adopts it replays nothing, and stored
   await bed.send()
   bed.start()
   await bed.expectEachRecordOnce(handledBefore)
+})
+
+/** Copies the recipe's tables, and returns a function that restores them. */
+async function backUp({ database, table }: Testbed, recipe: Recipe) {
+  const tables = recipe === 'own-offsets.js' ? [table, 'consumer_offsets'] : [table]
+  const forEachTable = (sql: (name: string) => string) => database.query(tables.map(sql).join(';'))
+  await forEachTable(name => `CREATE TABLE ${name}_backup AS TABLE ${name}`)
+  return () => forEachTable(name => `DELETE FROM ${name}; INSERT INTO ${name} TABLE ${name}_backup`)
+}
+
+/** Runs a member until it has read the backlog and some new records. Returns how the database differs from the topic. */
+async function catchUp(bed: Testbed) {
+  await bed.send()
+  const member = bed.start()
+  const counts = await bed.audit()
+  expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
+  return counts
+}
+
+for (const recipe of recipes)
+  testRecipe(recipe, 'a rewind after a restore brings back the records that the backup lacks', async bed => {
+    // The backup has nothing of most partitions, and lacks records that are older than the backup.
+    await bed.send(1)
+    const member = bed.start()
+    await bed.expectEachRecordOnce()
+    expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
+    await bed.send()
+    const restore = await backUp(bed, recipe)
+    await catchUp(bed)
+    await restore()
+    expect((await bed.audit()).missing).toBeGreaterThan(0)
+
+    await rewind(sharedAdmin, bed.groupId, bed.topic)
+    expect(await catchUp(bed)).toEqual({ missing: 0, extra: 0 })
+  })
+
+testRecipe('own-offsets.js', 'rows lost under a running member return only without the stored offsets', async bed => {
+  const member = await startWorking(bed)
+  const restore = await backUp(bed, 'own-offsets.js')
+  await bed.send(8)
+  await bed.expectEachRecordOnce()
+  await restore()
+  await bed.send()
+  await bed.audit()
+  expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
+
+  await rewind(sharedAdmin, bed.groupId, bed.topic)
+  expect((await catchUp(bed)).missing).toBe(8)
+
+  await bed.database.query(`DELETE FROM consumer_offsets WHERE group_id = '${bed.groupId}'`)
+  await rewind(sharedAdmin, bed.groupId, bed.topic)
+  expect((await catchUp(bed)).missing).toBe(0)
 })

@@ -1,5 +1,6 @@
 // The deploy that introduces cache.js or join.js to a group of stock kafkajs, and its rollback. The recipes that need
 // PostgreSQL have such tests in integration/long/first-deploys.test.ts.
+import { rewind } from '../../../support/rewind'
 import type { EachMessage } from '../../driver/service'
 import { launch, read, type World } from '../example-process'
 import { range, sleep, sum, topic } from '../helpers'
@@ -70,8 +71,18 @@ const caches =
     sim.expect({ unhandled: 0, crashes: 0 })
   }
 
+async function rewindTopics(sim: Testbed, topics: string[]) {
+  // The checker has to know that the records are repeated on purpose.
+  for (const { topic, id } of sim.cluster.partitions)
+    sim.recorder.add({ type: 'reset', topic, partition: id, offset: 0 })
+  const admin = sim.service().kafka.admin()
+  await admin.connect()
+  for (const name of topics) await rewind(admin, 'group', name)
+  await admin.disconnect()
+}
+
 /** The old pods join in a shared database, so they commit a record before its match, which another pod may get. */
-async function deployJoin(sim: Testbed, strategy: Strategy) {
+async function deployJoin(sim: Testbed, strategy: Strategy, { rewinds = false } = {}) {
   sim.createTopic('payments', sim.cluster.partitions.length)
   const world = worldOf(sim)
   const halves = new Set<string>()
@@ -82,7 +93,11 @@ async function deployJoin(sim: Testbed, strategy: Strategy) {
       halves.add(`${record.topic} ${order}`)
       if (topics.every(each => halves.has(`${each} ${order}`))) world.output.add(`order ${order} is paid`)
     })
-  await deploy(sim, [old, () => launch(world, 'new', read('examples/join.js')), old], strategy)
+  async function next() {
+    if (rewinds && sim.members === 0) await rewindTopics(sim, topics)
+    return launch(world, 'new', read('examples/join.js'))
+  }
+  await deploy(sim, [old, next, old], strategy)
   const payments = sum(sim.cluster.partitions.map(({ topic, end }) => (topic === 'payments' ? end : 0)))
   return { missed: payments - world.output.size }
 }
@@ -100,6 +115,11 @@ const scripts: Scripts = {
     const sim = testbed({ partitions: 4 })
     sim.send()
     sim.check('missed pairs', (await deployJoin(sim, 'Recreate')).missed, 1)
+  },
+  async 'join.js finds the pair of such an order after a rewind of both topics'(testbed) {
+    const sim = testbed({ partitions: 4 })
+    sim.send()
+    sim.check('missed pairs', (await deployJoin(sim, 'Recreate', { rewinds: true })).missed, 0)
   },
   async 'join.js misses no pair if each version stops first, and has committed only whole pairs'(testbed) {
     const sim = testbed({ partitions: 4 })
