@@ -135,22 +135,28 @@ const discardsWhenRevoked = (isDiscarded: IsDiscarded, lost: number, { fromBegin
   })
 
 /** An overloaded pod reads `orders`, which is quick to handle and kept for 20 s, and a slow topic with a backlog. */
-const fallsBehindRetention: Script = async testbed => {
-  const { sim } = withDatabase(testbed, { partitions: 1 })
-  sim.createTopic('reports', 4)
-  for (const id of range(4)) for (const _ of range(100)) sim.cluster.produce('reports', id, 5, { size: 2000 })
-  const stored = new Set<number>()
-  const eachMessage: EachMessage = payload =>
-    payload.topic === topic ? sleep(2).then(() => stored.add(Number(payload.message.offset))) : sleep(100)
-  await withoutListeners(sim, { maxBytesPerPartition: 20_000 }).start({ eachMessage })
-  const log = sim.partition()
-  for (const _ of range(120)) {
-    sim.send(0, 150)
-    log.start = Math.max(0, log.end - 20 * 150)
-    await sleep(1000)
+const fallsBehindRetention =
+  ({ slowPartitions = 4, concurrency = 1 }, lost: Expected): Script =>
+  async testbed => {
+    const { sim } = withDatabase(testbed, { partitions: 1 })
+    sim.createTopic('reports', slowPartitions)
+    for (const id of range(slowPartitions))
+      for (const _ of range(100)) sim.cluster.produce('reports', id, 5, { size: 2000 })
+    const stored = new Set<number>()
+    const eachMessage: EachMessage = payload =>
+      payload.topic === topic ? sleep(2).then(() => stored.add(Number(payload.message.offset))) : sleep(100)
+    await withoutListeners(sim, { maxBytesPerPartition: 20_000 }).start({
+      eachMessage,
+      partitionsConsumedConcurrently: concurrency,
+    })
+    const log = sim.partition()
+    for (const _ of range(120)) {
+      sim.send(0, 150)
+      log.start = Math.max(0, log.end - 20 * 150)
+      await sleep(1000)
+    }
+    sim.check('lost', range(log.start).filter(offset => !stored.has(offset)).length, lost)
   }
-  sim.check('lost', range(log.start).filter(offset => !stored.has(offset)).length, onlyOurs)
-}
 
 /** A failover loses the last confirmed writes, whose offsets are not committed. The handler then throws for 20 s. */
 const failsOver: Script = async testbed => {
@@ -292,7 +298,15 @@ export default {
   ),
   "checklist: onPartitionsRevoked that discards its partitions' records loses them without fromBeginning":
     discardsWhenRevoked(isRevoked, 50, { fromBeginning: false }),
-  'checklist: it does not keep a quick topic from falling behind its retention': fallsBehindRetention,
+  'checklist: it does not keep a quick topic from falling behind its retention': fallsBehindRetention({}, onlyOurs),
+  'checklist: a quick topic falls behind with a little more concurrency too': fallsBehindRetention(
+    { slowPartitions: 12, concurrency: 2 },
+    onlyOurs,
+  ),
+  'checklist: a quick topic keeps up with as much concurrency as there are partitions': fallsBehindRetention(
+    { slowPartitions: 12, concurrency: 13 },
+    none,
+  ),
   "checklist: it does not bring back the writes that a database's failover loses": failsOver,
 
   'duplicates: a listener interrupts a slow batch that resolves nothing': slowBatch({}, some),
