@@ -1,6 +1,6 @@
 // Rolling deploys of a service that already sets `partitionAssigners`, as docs/migrating.md describes them.
 import type { Assigner, Service } from '../../driver/service'
-import { quick, range, sleep } from '../helpers'
+import { quick, range, sleep, some } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -40,6 +40,26 @@ const twoDeploysAndBack =
     sim.check('warnings', [...events], ours === 'cooperative' ? ['fallback-to-kafkajs'] : [])
     sim.expect({ unhandled: 0, duplicates: 0, crashes: 0, members: 2 })
   }
+
+const fromPlainToCooperative: Script = async testbed => {
+  const sim = testbed({ partitions: 6 })
+  const end = sim.stream(200)
+  const counts = () =>
+    sim.services.flatMap(({ lines }) => lines).filter(({ moved }) => typeof moved === 'number').length
+  await deploy(sim, ['sticky'])
+  const countsBefore = counts()
+  sim.check('counts of moves before the deploy', countsBefore, some)
+  for (const old of [...sim.services]) {
+    await start(sim, ['cooperative'])
+    sim.check(`protocol beside ${old.name}`, sim.group.protocol, 'RoundRobinAssigner')
+    sim.check(`counts of moves beside ${old.name}`, counts() - countsBefore, 0)
+    await old.consumer.disconnect()
+  }
+  await sleep(5000).then(end)
+  await sleep(5000)
+  sim.check('protocol afterwards', sim.group.protocol, 'cooperative-sticky')
+  sim.expect({ unhandled: 0, crashes: 0, members: 2 })
+}
 
 /** The old pods list round robin before their own assigner, so the group has never used the latter. */
 const replacesLongList =
@@ -85,6 +105,7 @@ const scripts: Scripts = {
     'cooperative',
     'cooperative-sticky',
   ),
+  'one eager deploy replaces the plain assigner with the cooperative one': fromPlainToCooperative,
   'the group keeps its assigner during a deploy with the whole old list': replacesLongList(
     ['sticky', 'stock', 'foreign'],
     'RoundRobinAssigner',
