@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, describe, expect, test } from '@jest/globals'
 import { type Assignor, cooperativeStickyAssignor, stickyAssignor } from '../../src'
-import { ask, askUntil, clientOf } from '../../test/support/broker-view'
+import { clientOf } from '../../test/support/broker-view'
 import { rewind } from '../../test/support/rewind'
-import { sharedKafka } from '../../test/support/shared-kafka'
+import { sharedAdmin as admin, sharedKafka } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
 import { until } from '../../test/support/wait'
 
@@ -18,7 +18,7 @@ async function stoppedGroup(assignor: () => Assignor, fromBeginning: boolean) {
   const groupId = topic
   const kafka = clientOf(sharedKafka, { retry: { retries: 100, initialRetryTime: 100, maxRetryTime: 500 } })
   const producer = kafka.producer({ allowAutoTopicCreation: false })
-  const createTopic = () => ask(sharedKafka, admin => createTopics(admin, { [topic]: partitions.length }))
+  const createTopic = () => createTopics(admin, { [topic]: partitions.length })
 
   /** Sends a record with this text to each partition. */
   async function send(value: string): Promise<void> {
@@ -58,21 +58,19 @@ describe.each([
 ])('%s', (_, assignor) => {
   test.each([true, false])('no record of a recreated topic is skipped, with fromBeginning: %s', async fromBeginning => {
     const { groupId, topic, createTopic, send, consume } = await stoppedGroup(assignor, fromBeginning)
-    await ask(sharedKafka, admin => admin.deleteTopics({ topics: [topic] }))
-    await askUntil(sharedKafka, 'that the topic is gone', async admin => !(await admin.listTopics()).includes(topic))
+    await admin.deleteTopics({ topics: [topic], timeout: 60_000 })
+    await until('that the topic is gone', async () => !(await admin.listTopics()).includes(topic))
     await createTopic()
     await send('before the rewind')
-    await ask(sharedKafka, admin => rewind(admin, groupId, topic))
+    await rewind(admin, groupId, topic)
     await send('after the rewind')
     expect(await consume()).toEqual(partitions.map(() => ['before the rewind', 'after the rewind']))
   })
 
   test('a rewound group reads all that remains, although its oldest records are deleted before it starts', async () => {
     const { groupId, topic, consume } = await stoppedGroup(assignor, true)
-    await ask(sharedKafka, async admin => {
-      await rewind(admin, groupId, topic)
-      await admin.deleteTopicRecords({ topic, partitions: partitions.map(partition => ({ partition, offset: '1' })) })
-    })
+    await rewind(admin, groupId, topic)
+    await admin.deleteTopicRecords({ topic, partitions: partitions.map(partition => ({ partition, offset: '1' })) })
     expect(await consume()).toEqual(partitions.map(() => ['second', 'third']))
   })
 })
