@@ -148,8 +148,8 @@ async function backUp({ database, table }: Testbed, recipe: Recipe) {
 }
 
 /** Runs a member until it has read the backlog and some new records. Returns how the database differs from the topic. */
-async function catchUp(bed: Testbed) {
-  await bed.send()
+async function catchUp(bed: Testbed, newRecords?: number) {
+  await bed.send(newRecords)
   const member = bed.start()
   const counts = await bed.audit()
   expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
@@ -159,10 +159,7 @@ async function catchUp(bed: Testbed) {
 for (const recipe of recipes)
   testRecipe(recipe, 'a rewind after a restore brings back the records that the backup lacks', async bed => {
     // The backup has nothing of most partitions, and lacks records that are older than the backup.
-    await bed.send(1)
-    const member = bed.start()
-    await bed.expectEachRecordOnce()
-    expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
+    expect(await catchUp(bed, 1)).toEqual({ missing: 0, extra: 0 })
     await bed.send()
     const restore = await backUp(bed, recipe)
     await catchUp(bed)
