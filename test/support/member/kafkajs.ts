@@ -27,11 +27,13 @@ const malformedAssigner: PartitionAssigner = () => ({
   assign: async () => [],
 })
 
-function createAssignor({ assigner, options, observe = [], withoutWarmUp, store }: MemberConfig, state?: State) {
+function createAssignor(config: MemberConfig, state?: State) {
+  const { assigner, options, defaultLoop, observe = [], withoutWarmUp, store } = config
   if (assigner === 'stock' || assigner === 'malformed') return undefined
   // The package is required inside this function, so that a member that runs stock kafkajs never loads it.
   const assignors: typeof import('../../../src') = require('kafkajs-sticky-assignor')
   const all = { ...options }
+  if (assigner !== 'cooperative-sticky' && !defaultLoop) all.plansOnly ??= false
   if (state && !withoutWarmUp) all.onWarmUp = ({ partitions }) => state.load(partitions)
   if (store) all.onPartitionsAssigned = () => readFile(store)
   for (const callback of observe) all[callback] = ({ partitions }) => void report('callback', { callback, partitions })

@@ -14,6 +14,8 @@ export interface MemberConfig {
   assigner: AssignerName
   /** The assignor's options, as far as JSON can carry them. */
   options?: AssignorOptions
+  /** Leaves `plansOnly` of an eager assignor at its default. Otherwise the member asks for the package's loop. */
+  defaultLoop?: boolean
   /** The callback options whose calls the member reports. */
   observe?: ('onPartitionsRevoked' | 'onPartitionsLost')[]
   mode?: 'eachMessage' | 'eachBatch'
