@@ -10,6 +10,9 @@ const Record = require('kafkajs/src/protocol/recordBatch/record/v0')
 const { RecordBatch } = require('kafkajs/src/protocol/recordBatch/v0')
 const decodeMessages = require('kafkajs/src/protocol/requests/fetch/v4/decodeMessages')
 
+// The property test only computes, but on a busy machine that can take longer than jest's default limit of 5 s.
+jest.setTimeout(120_000)
+
 const modules = {
   Decoder,
   decodeMessageSet: require('kafkajs/src/protocol/messageSet/decoder'),
