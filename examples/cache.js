@@ -101,7 +101,7 @@ async function main() {
     async eachMessage({ partition, message }) {
       const customer = String(message.key)
       const offset = Number(message.offset)
-      // With plansOnly, a record can come after its partition was revoked, or before the load has ended.
+      // With a plain assigner, a record can come after its partition was revoked, or before the load has ended.
       if (!owned.has(partition)) owned.set(partition, new Orders())
       const orders = owned.get(partition)
       // A gap can mean that the cache is behind. The gaps of transactions and compaction also cost a query each.

@@ -14,7 +14,7 @@ const kafka = new Kafka({
 })
 const consumer = kafka.consumer({
   groupId: 'plain-assigner',
-  partitionAssigners: [stickyAssignor({ plansOnly: true, logger })],
+  partitionAssigners: [stickyAssignor({ logger })],
 })
 
 consumer.on(consumer.events.CRASH, ({ payload }) => {

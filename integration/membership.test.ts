@@ -26,7 +26,7 @@ const movesOf = (group: GroupDriver) => async (moved: number) => {
   expect(await group.settled()).toMatchObject({ moved, rebalance })
 }
 
-test.each(assigners)('%s: each change moves the fewest partitions, and logs it', async name => {
+test.each(assigners)("%s with the package's loop: each change moves the fewest partitions, and logs it", async name => {
   // The handlers take their time, so that many rebalances meet one that is running.
   const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, handlerDelayMs: 20 })
   const expectMoved = movesOf(group)
@@ -48,14 +48,16 @@ test.each(assigners)('%s: each change moves the fewest partitions, and logs it',
   expect(b!.crashes).toEqual([])
 })
 
-test.each(assigners)(
-  '%s with plansOnly: each added or killed member moves the fewest partitions, logs it, and loses no record',
-  async name => {
-    const group = await startGroup({
-      topics: { [`plans-only-${name}`]: 12 },
-      assigner: name,
-      options: { plansOnly: true },
-    })
+/** The line of the README's first diff. */
+const bareSticky = { assigner: 'sticky', defaultLoop: true } as const
+
+test.each([
+  ['stickyAssignor()', bareSticky],
+  ['cooperativeStickyAssignor({ plansOnly: true })', { assigner: 'cooperative-sticky', options: { plansOnly: true } }],
+] as const)(
+  '%s: each added or killed member moves the fewest partitions, logs it, and loses no record',
+  async (_, config) => {
+    const group = await startGroup({ topics: { [`plans-only-${config.assigner}`]: 12 }, ...config })
     const expectMoved = movesOf(group)
     const [leader] = await group.add('a')
     await group.settled()
@@ -76,7 +78,7 @@ test.each(assigners)(
 )
 
 test("the plain assigner's subscriptions carry each member's partitions in userData", async () => {
-  const group = await startGroup({ topics: { 'user-data': 12 }, assigner: 'sticky', options: { plansOnly: true } })
+  const group = await startGroup({ topics: { 'user-data': 12 }, ...bareSticky })
   await group.add('a', 'b')
   await group.settled()
   await group.add('c')

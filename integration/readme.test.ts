@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeAll, expect, test } from '@jest/globals'
 import { stableMembers } from '../test/support/broker-view'
 import { run } from '../test/support/cache'
-import { codeBlocks } from '../test/support/pages'
+import { codeBlocks, readmeDiff } from '../test/support/pages'
 import { type Program, startExampleTraffic, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
@@ -22,8 +22,8 @@ const variants = {
   'readme-crash': example,
   'readme-rethrow': example.replace('process.exit(1)', 'throw payload.error'),
   'readme-plans-only': example
-    .replace('{ cooperativeStickyAssignor }', '{ stickyAssignor }')
-    .replace('cooperativeStickyAssignor()', /\[(.+)\]/.exec(codeBlocks('README.md', 'js')[0]!)![1]!),
+    .replace(/^import .+ from 'kafkajs-sticky-assignor'/m, readmeDiff.importLine)
+    .replace('cooperativeStickyAssignor()', /\[(.+)\]/.exec(readmeDiff.optionLine)![1]!),
 }
 
 const programs: Program[] = []
@@ -83,6 +83,7 @@ test("the example also runs with the README's plain assigner, in a Deployment's 
   const program = start('readme-plans-only', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(program, record)
   expect(await program.end('SIGTERM')).toBe(0)
+  expect(program.output.filter(line => /"WARN".*StickyAssignor|hand-over/.test(line))).toEqual([])
 })
 
 test('the example exits with status 1 after a crash without a restart', async () => {

@@ -32,12 +32,13 @@ export interface Assignor {
    * the consumer with `consumer.disconnect()`, and only then close anything that the handlers use, or exit. Do not add a
    * second signal listener for it. docs/frameworks.md shows the right place in NestJS, terminus and Fastify.
    *
-   * It resolves at once if the assignor has no `version`. A consumer without partitions, as during `run()`, leaves its
-   * group instead of waiting. `stop()` and `disconnect()` end the wait. A second call has the same result. If several
-   * consumers use this assignor, all of them wait.
+   * It resolves at once with a plain assigner, or if the assignor has no `version`. A consumer without partitions, as
+   * during `run()`, leaves its group instead of waiting. `stop()` and `disconnect()` end the wait. A second call has
+   * the same result. If several consumers use this assignor, all of them wait.
    *
    * After the call, a crashed consumer does not restart. If the consumer has never run, its first `run()` disconnects
-   * instead of joining the group, unless you call `connect()` again before that `run()`.
+   * instead of joining the group, unless you call `connect()` again before that `run()`. With a plain assigner, the
+   * call has neither effect.
    *
    * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */
@@ -59,11 +60,11 @@ export interface AssignorFactory {
  *
  * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
  *
- * Other entries in `partitionAssigners` can change how the consumer rebalances:
+ * List this assignor first. Later entries in `partitionAssigners` can change how the consumer rebalances:
  * - With kafkajs' own `roundRobin` as the second assigner, the consumer stays cooperative.
  * - With one of this package's eager assignors, the consumer gives up all its partitions at each rebalance, like the
  *   Java consumer.
- * - With a custom assigner, the consumer logs a warning and behaves as with `plansOnly: true`.
+ * - With a custom assigner, the consumer logs a warning and keeps kafkajs' loop, like a plain assigner.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -74,8 +75,7 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
  * `evenTopics` and racks allow. Rebalances are eager: every member stops consuming all its partitions until the
  * rebalance has ended. The wire format is Java's, so other clients can share the group.
  *
- * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
- * For a plain sticky assigner that keeps kafkajs' own, write `stickyAssignor({ plansOnly: true })`.
+ * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `plansOnly`).
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -85,7 +85,7 @@ export const stickyAssignor = factory('stickyAssignor', 'sticky')
  * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's
  * partitions, so that topics with equal partition counts are co-partitioned.
  *
- * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
+ * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `plansOnly`).
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -95,7 +95,7 @@ export const rangeAssignor = factory('rangeAssignor', 'range')
  * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner,
  * which has the protocol name `RoundRobinAssigner` and ignores the other members' subscriptions.
  *
- * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
+ * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `plansOnly`).
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -105,7 +105,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
   function create(config: AssignerConfig): Assigner
   function create(options?: AssignorOptions): Assignor
   function create(argument?: AssignorOptions | AssignerConfig): Assignor | Assigner {
-    if (isAssignerConfig(argument)) return consumerOf(argument, {}).assigner(strategy, {})
+    if (isAssignerConfig(argument)) return consumerOf(argument, strategy, {}).assigner(strategy, {})
     const options = validateOptions(name, argument)
     const stickyOnly = options.coPartitioned?.length
       ? 'coPartitioned'
@@ -120,7 +120,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
     let all: WeakRef<Consumer>[] = []
     return Object.assign(
       (config: AssignerConfig) => {
-        newest = consumerOf(config, options)
+        newest = consumerOf(config, strategy, options)
         all = [...all.filter(each => each.deref() && each.deref() !== newest), new WeakRef(newest)]
         return newest.assigner(strategy, options)
       },

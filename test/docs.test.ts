@@ -6,8 +6,9 @@ import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { ReportedGroup } from '../src/group/testing/reported-group'
 import { notStarted } from '../src/health/status'
-import { requestedFallback } from '../src/modes/fallback'
+import { isPlainByDefault } from '../src/modes/fallback'
 import { memberOptions, ownLoopOptions } from '../src/options'
+import type { Strategy } from '../src/planner/types'
 import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
 import { now } from '../src/timing'
@@ -53,7 +54,7 @@ test('the table of options has every option, and it and the sections give the de
   const stormLimits = source('report/storm-watch.ts').matchAll(/(\w+)(?:: \w+)? = ([\d_]+)(?=.*\} = limits)/g)
   const defaults: Record<string, unknown> = {
     ...memberOptions({}, { heartbeatInterval: 3000, sessionTimeout: 30_000 }),
-    plansOnly: requestedFallback({}, console) !== undefined,
+    plansOnly: isPlainByDefault('cooperative-sticky'),
     evenTopics: JSON.parse(found(source('planner/index.ts'), /evenTopics = (\w+) \}/g)[0]!),
     stormWatch: Object.fromEntries(
       [...stormLimits].map(([, name, value]) => [name, Number(value!.replaceAll('_', ''))]),
@@ -68,8 +69,15 @@ test('the table of options has every option, and it and the sections give the de
   }
 })
 
-test('docs/api.md lists the options that plansOnly ignores', () => {
-  const [listed] = found(api, /These options have no effect: (.*?)\./gs)
+test("the table of assignors says which of them keep kafkajs' loop", () => {
+  const rows = [...api.matchAll(/^\| `\w+Assignor` \| `([\w-]+)`.*? \| (.+?) \|/gm)]
+  expect(rows).toHaveLength(4)
+  for (const [, strategy, loop] of rows)
+    expect([strategy, loop]).toEqual([strategy, isPlainByDefault(strategy as Strategy) ? "kafkajs'" : "the package's"])
+})
+
+test("docs/api.md lists the options that need the package's loop", () => {
+  const [listed] = found(api, /These options need the package's loop: (.*?)\./gs)
   expect(found(listed!, /`(\w+)`/g)).toEqual(ownLoopOptions.toSorted())
 })
 
@@ -247,13 +255,18 @@ test("examples/minimal.js is the README's example, with require() and BROKERS", 
 
 const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
 
-test('the README shows the line that a rebalance logs, as text and as a record of pino', () => {
+/** The leader's line when a third pod joins. With `noticedAt: null`, as for a plain assigner, it has no duration. */
+function lineOfThirdPod(times: { stableAt: number } | { noticedAt: null }) {
   const three = new ReportedGroup('sticky')
   three.round(['orders-1', 'orders-2'], { orders: 12 })
-  three.round(['orders-1', 'orders-2', 'orders-3'], { orders: 12 }, { stableAt: now() })
-  const { message, fields } = three.lines.findLast(({ fields }) => fields.event === 'rebalance')!
-  expect(withoutTimes(read('README.md'))).toContain(`[StickyAssignor] ${withoutTimes(message)}\n`)
+  three.round(['orders-1', 'orders-2', 'orders-3'], { orders: 12 }, times)
+  return three.lines.findLast(({ fields }) => fields.event === 'rebalance')!
+}
 
+test('the README shows the line that a rebalance logs, as text and as a record of pino', () => {
+  expect(read('README.md')).toContain(`[StickyAssignor] ${lineOfThirdPod({ noticedAt: null }).message}\n`)
+
+  const { message, fields } = lineOfThirdPod({ stableAt: now() })
   const { code } = codeBlocks.find(({ page, language }) => page === 'README.md' && language === 'json')!
   const { level, time, msg, ...shown } = JSON.parse(code)
   const varying = { groupId: expect.any(String), generation: expect.any(Number), durationMs: expect.any(Number) }

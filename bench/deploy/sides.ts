@@ -9,7 +9,7 @@ export interface Side {
   /** The command line of a pod. */
   command: string[]
   config: Partial<
-    Pick<MemberConfig, 'assigner' | 'options' | 'withoutWarmUp' | 'handOver' | 'pausesToLoad' | 'properties'>
+    Pick<MemberConfig, 'assigner' | 'defaultLoop' | 'withoutWarmUp' | 'handOver' | 'pausesToLoad' | 'properties'>
   >
 }
 
@@ -47,8 +47,8 @@ export async function installSides(names?: string[]): Promise<[string, Side][]> 
     stock,
     'ours-plans-only': {
       ...ours,
-      title: '`stickyAssignor({ plansOnly: true })`',
-      config: { assigner: 'sticky', options: { plansOnly: true }, withoutWarmUp: true, handOver: false },
+      title: '`stickyAssignor()`',
+      config: { assigner: 'sticky', defaultLoop: true, withoutWarmUp: true, handOver: false },
     },
     'ours-plain': { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true, handOver: false } },
     'ours-hand-over': {

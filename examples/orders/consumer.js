@@ -10,20 +10,18 @@ const { groupId, kafka, logger, timeouts, topic } = require('./settings')
 const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS, WAIT_MS = 120_000, METRICS_PORT } = process.env
 const timeoutMs = HAND_OVER_TIMEOUT_MS ? Number(HAND_OVER_TIMEOUT_MS) : undefined
 const reporting = { logger, metrics: prometheusMetrics({ client }) }
-const options = {
-  ...reporting,
+const handOvers = {
   // Docker Compose gives a container no version. In a Kubernetes Deployment, leave this unset.
   version: VERSION,
   // How long a new version waits for an old one to stop. In the walkthrough, that is up to whoever is typing.
   takeOverTimeoutMs: Number(WAIT_MS),
 }
 const choices = {
-  // The plain assigner has no hand-overs, and would warn of their options.
-  plain: () => assignors.stickyAssignor({ ...reporting, plansOnly: true }),
-  sticky: () => assignors.stickyAssignor(options),
-  'cooperative-sticky': () => assignors.cooperativeStickyAssignor(options),
-  range: () => assignors.rangeAssignor(options),
-  roundrobin: () => assignors.roundRobinAssignor(options),
+  'cooperative-sticky': () => assignors.cooperativeStickyAssignor({ ...reporting, ...handOvers }),
+  // These are plain assigners, which keep kafkajs' consume loop, and refuse the options of hand-overs.
+  plain: () => assignors.stickyAssignor(reporting),
+  range: () => assignors.rangeAssignor(reporting),
+  roundrobin: () => assignors.roundRobinAssignor(reporting),
 }
 if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}`)
 

@@ -45,7 +45,7 @@ async function eachMessage(record) {
 
 const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
 const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
-const consumer = kafka.consumer({ groupId, partitionAssigners: [stickyAssignor({ plansOnly: true })] })
+const consumer = kafka.consumer({ groupId, partitionAssigners: [stickyAssignor()] })
 consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })

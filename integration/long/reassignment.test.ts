@@ -29,7 +29,7 @@ async function moveToNextBroker(partition: number): Promise<void> {
 }
 
 test("with the plain assigner, the leader's and a follower's partitions change brokers without a join", async () => {
-  const plain = { assigner: 'sticky', options: { plansOnly: true }, defaultTimeouts: true } as const
+  const plain = { assigner: 'sticky', defaultLoop: true, defaultTimeouts: true } as const
   const group = await startGroup({ topics: { [topic]: 6 }, ...plain }, kafka)
   const members = await group.add('a', 'b')
   const before = await group.settled()

@@ -115,6 +115,19 @@ test('plain-assigner.js: pino gets the moves of a join and a stop, and both proc
 })
 
 test.each([
+  ['cooperative-sticky', 'cooperative-sticky'],
+  ['plain', 'sticky'],
+  ['range', 'range'],
+  ['roundrobin', 'roundrobin'],
+])('orders/consumer.js: ASSIGNOR=%s reads with the protocol %s, and logs no warning', async (ASSIGNOR, protocol) => {
+  const program = start('orders/consumer.js', { ASSIGNOR, GROUP: `orders-${ASSIGNOR}`, LOG_LEVEL: 'debug' })
+  await prints(program, RegExp(`"event":"rebalance".*"strategy":"${protocol}"`))
+  await prints(program, /"event":"handled"/)
+  expect(await program.end('SIGTERM')).toBe(0)
+  expect(linesOf(program, /"level":[45]0.*"event":/)).toEqual([])
+})
+
+test.each([
   'exit-on-stall.js',
   'minimal.js',
   'plain-assigner.js',

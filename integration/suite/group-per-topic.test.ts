@@ -50,7 +50,7 @@ const sharesOf = (owners: string[]) => pods.map(pod => owners.filter(owner => ow
 
 test.each([
   ['cooperative', () => cooperativeStickyAssignor()],
-  ['plain', () => stickyAssignor({ plansOnly: true })],
+  ['plain', () => stickyAssignor()],
 ])('%s: added pods idle until the groups are merged, which loses and repeats nothing', async (name, assignor) => {
   const groupId = `merged-${name}`
   const topics = Array.from({ length: 9 }, (_, i) => `${groupId}-${i}`)

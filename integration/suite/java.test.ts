@@ -48,6 +48,19 @@ describe('beside Java members (needs Java)', () => {
     await group.everyRecordOnce()
   })
 
+  test('a bare stickyAssignor() follows a Java leader, which moves the fewest partitions', async () => {
+    const group = await startGroup({ topics: { 'plain-java': 12 }, assigner: 'sticky', defaultLoop: true })
+    const { name } = await group.addWith('java', {}, await javaMember())
+    await group.settled()
+    const [second] = await group.add('second')
+    expect(await group.settled()).toMatchObject({ leader: { name }, protocol: 'sticky', moved: 6 })
+    await group.add('third')
+    expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })
+    await second!.kill()
+    expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })
+    await group.nothingLost()
+  })
+
   test.each([
     ['range', 'java', 'ours'],
     ['roundrobin', 'ours', 'java'],
@@ -75,7 +88,9 @@ describe('beside Java members (needs Java)', () => {
     await until('that ours logs why it waits', () => refusals().length > 0)
     await foreign.stop()
     expect((await group.settled()).leader.name).toBe('ours')
-    expect(refusals()).toEqual([expect.stringContaining('add rangeAssignor() to its partitionAssigners')])
+    expect(refusals()).toEqual([
+      expect.stringContaining('add rangeAssignor() to its partitionAssigners, as the last entry'),
+    ])
     await group.everyRecordOnce()
   })
 

@@ -54,7 +54,7 @@ async function stoppedGroup(assignor: () => Assignor, fromBeginning: boolean) {
 
 describe.each([
   ['cooperative', () => cooperativeStickyAssignor()],
-  ['plain', () => stickyAssignor({ plansOnly: true })],
+  ['plain', () => stickyAssignor()],
 ])('%s', (_, assignor) => {
   test.each([true, false])('no record of a recreated topic is skipped, with fromBeginning: %s', async fromBeginning => {
     const { groupId, topic, createTopic, send, consume } = await stoppedGroup(assignor, fromBeginning)

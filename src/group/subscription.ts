@@ -176,7 +176,8 @@ export class Subscription {
   }
 }
 
-const factories: Readonly<Record<string, string>> = {
+/** The call that creates the assignor of each protocol, for messages. */
+export const factories: Readonly<Record<string, string>> = {
   'cooperative-sticky': 'cooperativeStickyAssignor()',
   sticky: 'stickyAssignor()',
   range: 'rangeAssignor()',
@@ -190,7 +191,8 @@ export const customAssignerAdvice =
 export function adviceFor(protocol: string): string {
   if (protocol === 'NestReplyPartitionAssigner')
     return "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
-  if (factories[protocol]) return `add ${factories[protocol]} to its partitionAssigners`
+  // The first assignor of the list chooses the consume loop, so the new assignor must not come first.
+  if (factories[protocol]) return `add ${factories[protocol]} to its partitionAssigners, as the last entry`
   return `add an assigner of that name to its partitionAssigners, after this package's assignor. ${customAssignerAdvice}`
 }
 

@@ -16,7 +16,7 @@ export interface ConsumerStatus {
   /**
    * For how many ms the consumer has been unable to take part in its group, to read one of its partitions, or to
    * commit: the longest such stall, counted across crashes and restarts. It is 0 for a stall of less than 10 s, for an
-   * idle or paused partition, and once the application has stopped the consumer. Under `plansOnly` it is always 0.
+   * idle or paused partition, and once the application has stopped the consumer. With a plain assigner it is always 0.
    * For a partition whose handler has failed, the value stands still while the retry makes progress or waits its turn.
    */
   readonly stalledMs: number
@@ -26,7 +26,7 @@ export interface ConsumerStatus {
    * For a liveness probe. False if the consumer:
    * - has crashed and is not restarted;
    * - is denied access by the broker;
-   * - is stuck in a handler or in `onPartitionsAssigned` (under `plansOnly`, a stuck handler goes unnoticed);
+   * - is stuck in a handler or in `onPartitionsAssigned` (with a plain assigner, a stuck handler goes unnoticed);
    * - is assigned only some of the partitions that `coPartitioned` keeps together.
    */
   readonly healthy: boolean

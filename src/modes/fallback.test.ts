@@ -1,6 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
-import { Kafka } from 'kafkajs'
-import { cooperativeStickyAssignor } from '../assignors'
+import { Kafka, type PartitionAssigner, PartitionAssigners } from 'kafkajs'
+import { cooperativeStickyAssignor, rangeAssignor, stickyAssignor } from '../assignors'
+
+const consumerWith = (partitionAssigners: PartitionAssigner[]) =>
+  new Kafka({ brokers: ['kafka:9092'] }).consumer({ groupId: 'orders', partitionAssigners })
 
 test.each([
   ['1', true, []],
@@ -14,7 +17,37 @@ test.each([
   const logged: unknown[] = []
   const log = (fields: object) => void logged.push(Object(fields).event)
   const assignor = cooperativeStickyAssignor({ logger: { info: log, warn: log, error: log } })
-  new Kafka({ brokers: ['kafka:9092'] }).consumer({ groupId: 'orders', partitionAssigners: [assignor] })
+  consumerWith([assignor])
   // Only with kafkajs' own loop does a consumer know before its start that it rebalances eagerly.
   expect([(await assignor.handOver()).outcome === 'eager', logged]).toEqual([isOn, events])
+})
+
+type List = (first: { plansOnly?: boolean }) => PartitionAssigner[]
+
+test.each<[cause: string, field: string, list: List]>([
+  ['option "groupInstanceId"', 'groupInstanceId', first => [stickyAssignor({ ...first, groupInstanceId: 'a' })]],
+  ['option "stateDirectory"', 'stateDirectory', first => [stickyAssignor({ ...first, stateDirectory: false })]],
+  ['option "version"', 'version', first => [stickyAssignor(first), rangeAssignor({ version: '1' })]],
+  ['cooperativeStickyAssignor()', 'plansOnly', first => [stickyAssignor(first), cooperativeStickyAssignor]],
+  [
+    'plansOnly: false on rangeAssignor()',
+    'plansOnly',
+    first => [PartitionAssigners.roundRobin, stickyAssignor(first), rangeAssignor({ plansOnly: false })],
+  ],
+])('a plain assigner refuses %s, and both of the remedies in its error work', (cause, field, list) => {
+  const error = { code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(`${cause} needs`) }
+  expect(() => consumerWith(list({}))).toThrow(expect.objectContaining(error))
+  expect(() => consumerWith(list({}))).toThrow(/but stickyAssignor\(\).*plansOnly: false to replace.*true to keep/)
+  for (const plansOnly of [true, false]) expect(() => consumerWith(list({ plansOnly }))).not.toThrow()
+})
+
+test('a later plansOnly: true agrees with a plain assigner, but does not decide in its place', () => {
+  const list = [stickyAssignor(), rangeAssignor({ plansOnly: true })]
+  expect(() => consumerWith(list)).not.toThrow()
+  expect(() => consumerWith([...list, cooperativeStickyAssignor()])).toThrow('cooperativeStickyAssignor() needs')
+})
+
+test('the emergency switch hides no refusal, which would otherwise come when the switch is removed', () => {
+  jest.replaceProperty(process, 'env', { KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' })
+  expect(() => consumerWith([stickyAssignor({ groupInstanceId: 'a' })])).toThrow('option "groupInstanceId" needs')
 })

@@ -1,8 +1,9 @@
 import type { GroupProtocol } from '../cluster/requests'
-import { customAssignerAdvice } from '../group/subscription'
-import { parseSwitch } from '../option-checks'
+import { customAssignerAdvice, factories } from '../group/subscription'
+import { invalidOption, parseSwitch } from '../option-checks'
 import { type AssignorOptions, ownLoopOptions } from '../options'
 import { environment } from '../permissions'
+import type { Strategy } from '../planner/types'
 import { stockName } from '../protocol'
 import type { Reporter } from '../report/reporter'
 
@@ -20,6 +21,27 @@ export type Fallback =
   | { readonly reason: 'environment' }
   | { readonly reason: 'custom-assigner'; readonly assigner: string }
   | { readonly reason: 'internals'; readonly missing: string }
+
+/** The default of the option `plansOnly`. Only cooperative rebalances need this package's consume loop. */
+export const isPlainByDefault = (strategy: Strategy): boolean => strategy !== 'cooperative-sticky'
+
+/**
+ * Throws a `StickyAssignorError` if an assignor with this `strategy` and these `options` needs the package's consume
+ * loop. `first` is the consumer's first assignor, which has chosen kafkajs' loop only by default.
+ */
+export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: AssignorOptions): void {
+  const refusal = (field: string, cause: string, effect: string) =>
+    invalidOption(
+      field,
+      `partitionAssigners: ${cause} needs this package's consume loop, but ${factories[first]}, the first assignor, keeps kafkajs' loop by default. Give the first assignor plansOnly: false to replace kafkajs' loop (see docs/migrating.md#checklist in this package's repository), or plansOnly: true to keep that loop, with which ${effect}`,
+    )
+  const option = ownLoopOptions.find(name => options[name] !== undefined)
+  if (option) throw refusal(option, `option "${option}"`, 'the option has no effect')
+  if (!isPlainByDefault(strategy))
+    throw refusal('plansOnly', factories[strategy]!, 'all partitions pause in every rebalance')
+  if (options.plansOnly === false)
+    throw refusal('plansOnly', `plansOnly: false on ${factories[strategy]}`, 'the later value has no effect')
+}
 
 /**
  * The fallback that the option `plansOnly` or the environment variable asks for, if any. An unknown value of the
@@ -49,7 +71,7 @@ export function fallbackUnless(useInternals: () => void): Fallback | undefined {
   }
 }
 
-/** Warns once of a fallback, unless its reason is the option `plansOnly`. */
+/** Warns once of a fallback, unless its reason is the option `plansOnly`, or the default of that option. */
 export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'warnOnce'>): void {
   if (fallback.reason === 'option') return
   reporter.warnOnce(
@@ -96,7 +118,7 @@ export function logRefusedProtocols(protocols: readonly GroupProtocol[], reporte
   reporter.error(
     'protocol-refused',
     { memberProtocols },
-    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. ${customAssignerAdvice}. In a NestJS ClientKafka, remove partitionAssigners instead`,
+    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. If you add cooperativeStickyAssignor() after a plain assigner, also give the plain assigner plansOnly: true. ${customAssignerAdvice}. In a NestJS ClientKafka, remove partitionAssigners instead`,
   )
 }
 

@@ -99,7 +99,7 @@ export interface FinishedRebalance {
    * partitions, the time counts from the JoinGroup request of that round.
    *
    * Null if the leader cannot know when the rebalance began: if the leader rebalances eagerly, as it does with
-   * `plansOnly`, or if it was not in the group before.
+   * a plain assigner, or if it was not in the group before.
    */
   readonly durationMs: number | null
   /**
@@ -107,7 +107,7 @@ export interface FinishedRebalance {
    * owner's `onPartitionsAssigned`, which is not included.
    *
    * Null if nothing moved, or if the leader cannot know when the previous owner stopped reading. That is so if a member
-   * has left the group, if the leader has just joined, and with `plansOnly`.
+   * has left the group, if the leader has just joined, and with a plain assigner.
    */
   readonly pausedMs: number | null
   /**
@@ -184,7 +184,7 @@ export interface ConsumerLabels {
  */
 export interface RebalanceMetrics {
   /**
-   * Called when the consumer starts or restarts, but not under `plansOnly`. Call `status` whenever you collect
+   * Called when the consumer starts or restarts, but not with a plain assigner. Call `status` whenever you collect
    * metrics. It returns these fields of `assignor.status()`, or null once the application has stopped the consumer.
    * Drop the function then, so that the consumer can be garbage-collected.
    */

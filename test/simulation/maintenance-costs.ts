@@ -38,7 +38,7 @@ const cases: [name: string, maintenance: Maintenance, loadMs?: number, runs?: nu
 /** Starts a pod that loads state in `onPartitionsAssigned`. With stock kafkajs, it pauses at GROUP_JOIN to do so. */
 function startPod(sim: Testbed, loadMs: number) {
   const load = () => sleep(loadMs)
-  const pod = sim.service({ assignor: { plansOnly: true, onPartitionsAssigned: loadMs ? load : undefined } })
+  const pod = sim.service({ defaultLoop: true, assignor: { onPartitionsAssigned: loadMs ? load : undefined } })
   if (loadMs && !pod.assignor)
     pod.on('GROUP_JOIN', () => {
       pod.consumer.pause([{ topic }])

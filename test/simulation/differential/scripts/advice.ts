@@ -1,9 +1,10 @@
 // The docs' advice on long jobs and on a group that lags: each problem, and then its remedies.
+import type { AssignorOptions } from '../../../../src'
 import { rebalanceEvents } from '../../driver/events'
 import type { EachMessage, ServiceOptions } from '../../driver/service'
 import { atMost, below, type Expected, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { Testbed } from '../testbed'
+import type { Setup, Testbed } from '../testbed'
 
 const silentJob = () => sleep(120_000)
 
@@ -40,25 +41,27 @@ const stoppedJob =
 
 type Step = (sim: Testbed) => unknown
 
-const addPod = (sim: Testbed) =>
+const addPod = (sim: Testbed, assignor?: AssignorOptions) =>
   sim
-    .service({ maxBytesPerPartition: 2000, metadataMaxAge: 2000 }, rebalanceEvents)
+    .service({ maxBytesPerPartition: 2000, metadataMaxAge: 2000, defaultLoop: true, assignor }, rebalanceEvents)
     .start({ eachMessage: () => sleep(200) })
 const addTwoPods: Step = sim => Promise.all([addPod(sim), addPod(sim)])
 const addSixPartitions: Step = sim => sim.createTopic(topic, 12)
-const deployRoundRobin: Step = async sim => {
-  if (sim.assigner !== 'stock') sim.assigner = 'roundrobin'
-  for (const old of [...sim.services]) await addPod(sim).then(() => old.consumer.disconnect())
-}
+const deployRoundRobin =
+  (assignor: AssignorOptions): Step =>
+  async sim => {
+    if (sim.assigner !== 'stock') sim.assigner = 'roundrobin'
+    for (const old of [...sim.services]) await addPod(sim, assignor).then(() => old.consumer.disconnect())
+  }
 
 /** The time that a pod needs for the backlog of one partition. */
 const backlogMs = 1000 * 200
 
 /** Two pods lag on six partitions, and then the `steps` are taken. */
 const laggingGroup =
-  (steps: Step[], caughtUpMs: Expected): Script =>
+  (steps: Step[], caughtUpMs: Expected, setup?: Setup): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 6, initialDelay: 3000 })
+    const sim = testbed({ partitions: 6, initialDelay: 3000, ...setup })
     sim.fill(5, { batches: 200, size: 200 })
     for (const step of [addTwoPods, ...steps]) {
       await step(sim)
@@ -91,7 +94,12 @@ export default {
     below(2.5 * backlogMs),
   ),
   'advice: after new partitions, roundRobinAssignor spreads the backlog': laggingGroup(
-    [addSixPartitions, addTwoPods, deployRoundRobin],
+    [addSixPartitions, addTwoPods, deployRoundRobin({ plansOnly: false })],
     atMost(1.05),
+  ),
+  "advice: after new partitions, a bare roundRobinAssignor spreads a plain assigner's backlog": laggingGroup(
+    [addSixPartitions, addTwoPods, deployRoundRobin({})],
+    atMost(1.05),
+    { assigner: 'sticky' },
   ),
 } satisfies Scripts

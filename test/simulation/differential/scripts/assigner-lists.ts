@@ -10,7 +10,7 @@ type List = [Assigner, ...Assigner[]]
 async function start(sim: Testbed, list: List): Promise<Service> {
   const [first, ...alsoLists] = list
   sim.assigner = first
-  const pod = sim.service({ ...quick, alsoLists, assignor: { plansOnly: list.includes('sticky') } })
+  const pod = sim.service({ ...quick, alsoLists, defaultLoop: true })
   void pod.start()
   await sleep(5000)
   return pod
@@ -83,6 +83,8 @@ const isRefused =
     const first = lines.find(({ event, message }) => event || /Crash/.test(message))
     sim.check('first line', [first?.label, first?.event], ['ERROR', 'protocol-refused'])
     sim.check('says where to list the assigner', /after this package's assignor/.test(first!.message), true)
+    // A bare eager assignor refuses a later cooperative assignor.
+    sim.check('names plansOnly', /plansOnly: true/.test(first!.message), ours === 'sticky')
   }
 
 const warns =

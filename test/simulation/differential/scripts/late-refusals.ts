@@ -30,7 +30,7 @@ function pipelined(pod: Service, onRefusal: OnRefusal): RunOptions {
 /** Adds pods to a group of ten, all at once, and returns the number of rebalances in the next two minutes. */
 async function scaleOut(sim: Testbed, onRefusal: OnRefusal, added = 1): Promise<number> {
   const start = () => {
-    const pod = sim.service({ assignor: { plansOnly: true, stormWatch: { rebalances: 12 } } })
+    const pod = sim.service({ defaultLoop: true, assignor: { stormWatch: { rebalances: 12 } } })
     return pod.start(pipelined(pod, onRefusal))
   }
   await Promise.all(range(10).map(start))

@@ -1,10 +1,10 @@
-// What `stickyAssignor({ plansOnly: true })` changes for a running service, as its checklist in docs/migrating.md says.
+// What a bare `stickyAssignor()` changes for a running service, as its checklist in docs/migrating.md says.
 import { type Expected, quick, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { offsetsAfter, type Row, rowOf, withDatabase } from '../stores'
 import { supervise } from '../supervise'
 
-const plain = { ...quick, assignor: { plansOnly: true } }
+const plain = { ...quick, defaultLoop: true }
 
 /**
  * Beside two healthy pods, a third dies at its first record, and restarts 2 s later. Each pod has its own client id, so
@@ -40,7 +40,7 @@ const buffersInFailedRound = (discards: boolean, lost: Expected) =>
     const { sim, database } = withDatabase(testbed, { assigner: 'sticky' })
     const buffer: Row[] = []
     const onPartitionsAssigned = () => discards && buffer.splice(0)
-    const pod = sim.service({ assignor: { plansOnly: true, onPartitionsAssigned } })
+    const pod = sim.service({ defaultLoop: true, assignor: { onPartitionsAssigned } })
     setInterval(() => {
       const rows = buffer.splice(0)
       database.write(...rows)

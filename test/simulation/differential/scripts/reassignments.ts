@@ -8,7 +8,7 @@ import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne, moveWithStale
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
-const plainWith = (assignor: AssignorOptions) => ({ assignor: { plansOnly: true, ...assignor } })
+const plainWith = (assignor: AssignorOptions) => ({ defaultLoop: true, assignor })
 const plain = plainWith({})
 const cluster: Setup = { brokers: 3, partitions: 6, assigner: 'sticky' }
 const withJoins: Setup = {

@@ -10,11 +10,11 @@ interface Kind extends ServiceOptions {
 }
 
 const cooperative: Kind = { assigner: 'cooperative' }
-const plain: Kind = { assigner: 'sticky', assignor: { plansOnly: true } }
+const plain: Kind = { assigner: 'sticky', defaultLoop: true }
 const eagerKinds: Record<string, Kind> = {
   'the plain assigner': plain,
-  stickyAssignor: { assigner: 'sticky' },
-  'cooperativeStickyAssignor with plansOnly': { ...plain, assigner: 'cooperative' },
+  "stickyAssignor with the package's loop": { assigner: 'sticky' },
+  'cooperativeStickyAssignor with plansOnly': { ...cooperative, assignor: { plansOnly: true } },
   'cooperativeStickyAssignor beside an eager assignor': { ...cooperative, alsoLists: ['sticky'] },
 }
 
@@ -129,7 +129,7 @@ const returningMember =
   }
 
 const storm: Script = async testbed => {
-  const assignor = { ...plain.assignor, stormWatch: { rebalances: 2 } }
+  const assignor = { stormWatch: { rebalances: 2 } }
   const { sim, nextCall, first } = await settledGroup(testbed, 1, { ...plain, ...quick, assignor })
   for (const _ of range(3)) {
     nextCall.set(first, () => sleep(slowMs))
@@ -167,7 +167,7 @@ const stormOfChanges =
 /** The pods take turns as the leader, and a new leader does not know the previous members. */
 const allPodsCrash: Script = async testbed => {
   const sim = testbed({ assigner: 'sticky', partitions: 12, records: 1, initialDelay: 3000 })
-  const options = { assignor: { plansOnly: true, stormWatch: { rebalances: 8, moves: 1000 } }, retry: { retries: 1 } }
+  const options = { defaultLoop: true, assignor: { stormWatch: { rebalances: 8, moves: 1000 } }, retry: { retries: 1 } }
   for (const _ of range(4)) void sim.start({ eachMessage: () => fail('the database is away') }, options)
   await sleep(300_000)
   const causes = logged(sim, 'rebalance-storm').map(({ cause }) => String(cause))
