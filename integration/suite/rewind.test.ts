@@ -58,6 +58,8 @@ describe.each([
 ])('%s', (_, assignor) => {
   test.each([true, false])('no record of a recreated topic is skipped, with fromBeginning: %s', async fromBeginning => {
     const { groupId, topic, createTopic, send, consume } = await stoppedGroup(assignor, fromBeginning)
+    const topicsOf = async (groupId: string) => (await admin.fetchOffsets({ groupId })).map(each => each.topic)
+    expect([await topicsOf(groupId), await topicsOf(`${groupId}-misspelt`)]).toEqual([[topic], []])
     await admin.deleteTopics({ topics: [topic], timeout: 60_000 })
     await until('that the topic is gone', async () => !(await admin.listTopics()).includes(topic))
     await createTopic()

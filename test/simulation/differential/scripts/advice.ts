@@ -1,9 +1,10 @@
 // The docs' advice on long jobs and on a group that lags: each problem, and then its remedies.
 import type { AssignorOptions } from '../../../../src'
 import { rebalanceEvents } from '../../driver/events'
-import type { EachMessage, ServiceOptions } from '../../driver/service'
+import type { EachMessage, Service, ServiceOptions } from '../../driver/service'
+import { partitionsOf } from '../../kafka/protocol'
 import { atMost, below, type Expected, range, sleep, topic } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
 const silentJob = () => sleep(120_000)
@@ -71,6 +72,27 @@ const laggingGroup =
     sim.check('caughtUpMs', Math.round(sim.now), caughtUpMs)
   }
 
+/**
+ * Four pods subscribe by a RegExp, and share 12 partitions. A second topic is created, and two pods restart. Then the
+ * other two restart too.
+ */
+const newTopicMatches = (setup: Setup) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 12, ...setup })
+    const start = () => sim.start({}, { defaultLoop: true }).then(() => sleep(10_000))
+    async function sharesAfterRestartOf(pods: Service[]) {
+      for (const { consumer } of pods) await start().then(() => consumer.disconnect())
+      await sleep(20_000)
+      const isOld = (name: string) => name.startsWith(`${topic}-`)
+      return sim.group.all.map(({ assignment }) => partitionsOf(assignment).filter(isOld).length).sort()
+    }
+    for (const _ of range(4)) await start()
+    // A service of the simulation subscribes to the topics that exist at its start, as a RegExp does.
+    sim.createTopic('refunds', 12)
+    sim.check('shares while subscriptions differ', await sharesAfterRestartOf(sim.services.slice(0, 2)), [0, 0, 6, 6])
+    sim.check('shares after all restarts', await sharesAfterRestartOf(sim.services.slice(2, 4)), [3, 3, 3, 3])
+  })
+
 export default {
   'advice: a stop repeats a silent job, whatever maxPollIntervalMs is': stoppedJob(silentJob, 2, {
     assignor: { maxPollIntervalMs: 600_000 },
@@ -102,4 +124,7 @@ export default {
     atMost(1.05),
     { assigner: 'sticky' },
   ),
+
+  'advice: a restart of all pods spreads a topic that different subscriptions have left uneven': newTopicMatches({}),
+  'advice: such a restart helps with the plain assigner too': newTopicMatches({ assigner: 'sticky' }),
 } satisfies Scripts

@@ -175,6 +175,52 @@ const failsOver: Script = async testbed => {
   sim.check('lost', database.lost, onlyOurs)
 }
 
+/**
+ * A timer ends a transaction each second, and handler calls wait meanwhile. Two transactions in a row abort, and seek
+ * back to their first records. With `ignores`, the handler then ignores a partition until that record comes again.
+ */
+const timerAborts = ({ ignores }: { ignores: boolean }, lost: Expected) =>
+  withoutStock(async testbed => {
+    const { sim, database } = withDatabase(testbed, { partitions: 2 })
+    const open: Row[] = []
+    const sought = new Map<number, number>()
+    let ended = Promise.resolve()
+    let count = 0
+    const service = withoutListeners(sim, {
+      assignor: {
+        onPartitionsAssigned: ({ partitions }) => partitions[topic]!.map(partition => sought.delete(partition)),
+      },
+    })
+    async function end(aborts: boolean) {
+      const rows = open.splice(0)
+      if (rows.length === 0) return
+      const outcome = aborts ? 'abort' : 'commit'
+      await sleep(200)
+      await service.transact({ topics: [{ topic, partitions: offsetsAfter(...rows) }] }, { outcome })
+      if (!aborts) return database.write(...rows)
+      for (const [partition, offset] of new Map(rows.toReversed().map(row => [row.partition, row.offset]))) {
+        service.consumer.seek(at(offset, partition))
+        if (ignores) sought.set(partition, offset)
+      }
+    }
+    await service.start({
+      autoCommit: false,
+      async eachMessage(payload) {
+        await ended
+        const row = rowOf(payload)
+        if (row.offset !== (sought.get(row.partition) ?? row.offset)) return
+        sought.delete(row.partition)
+        open.push(row)
+      },
+    })
+    setInterval(() => (ended = end([3, 4].includes(++count))), 1000)
+    const endTraffic = sim.stream(50)
+    await sleep(8000).then(endTraffic)
+    await settle(sim)
+    sim.check('lost', database.lost, lost)
+    if (ignores) sim.check('repeated', database.repeated, 0)
+  })
+
 // ---- Repeated records
 
 const keepsRecords: AssignorOptions = { serviceKeepsUncommittedRecords: true }
@@ -308,6 +354,11 @@ export default {
     none,
   ),
   "checklist: it does not bring back the writes that a database's failover loses": failsOver,
+  "checklist: a timer's second abort of a transaction seeks too far": timerAborts({ ignores: false }, some),
+  'checklist: no abort seeks too far if the handler ignores records until the first comes again': timerAborts(
+    { ignores: true },
+    0,
+  ),
 
   'duplicates: a listener interrupts a slow batch that resolves nothing': slowBatch({}, some),
   'duplicates: none if the slow batch resolves its records': slowBatch({ resolves: true }, none),
