@@ -36,9 +36,14 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
       `partitionAssigners: ${cause} needs this package's consume loop, but ${factories[first]}, the first assignor, keeps kafkajs' loop by default. Give the first assignor plansOnly: false to replace kafkajs' loop (see docs/migrating.md#checklist in this package's repository), or plansOnly: true to keep that loop, with which ${effect}`,
     )
   const option = ownLoopOptions.find(name => options[name] !== undefined)
-  if (option) throw refusal(option, `option "${option}"`, 'the option has no effect')
+  if (option)
+    throw refusal(
+      option,
+      `option "${option}"`,
+      'the option has no effect. For hand-overs and warm-ups, list only cooperativeStickyAssignor() instead',
+    )
   if (!isPlainByDefault(strategy))
-    throw refusal('plansOnly', factories[strategy]!, 'all partitions pause in every rebalance')
+    throw refusal('plansOnly', factories[strategy]!, 'both assignors only compute assignments')
   if (options.plansOnly === false)
     throw refusal('plansOnly', `plansOnly: false on ${factories[strategy]}`, 'the later value has no effect')
 }
