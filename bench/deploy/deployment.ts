@@ -179,7 +179,9 @@ export class Deployment {
     mkdirSync(stateDirectory, { recursive: true })
     const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', ...this.command]
     const topics = [...Object.keys(this.group.options.topics), ...this.addedTopics]
-    return this.group.addWith(name, { topics, options: { ...this.group.options.options, stateDirectory } }, command)
+    // A plain assigner keeps no state file, and refuses the option.
+    const options = { ...this.group.options.options, ...(!this.group.options.defaultLoop && { stateDirectory }) }
+    return this.group.addWith(name, { topics, options }, command)
   }
 
   private async remove(name: string): Promise<void> {
