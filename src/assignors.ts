@@ -120,9 +120,12 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
     let all: WeakRef<Consumer>[] = []
     return Object.assign(
       (config: AssignerConfig) => {
-        newest = consumerOf(config, strategy, options)
+        const consumer = consumerOf(config, strategy, options)
+        // This call can refuse the consumer, on which `status()` and `handOver()` must then not report.
+        const assigner = consumer.assigner(strategy, options)
+        newest = consumer
         all = [...all.filter(each => each.deref() && each.deref() !== newest), new WeakRef(newest)]
-        return newest.assigner(strategy, options)
+        return assigner
       },
       {
         status: () => newest?.status() ?? unused,

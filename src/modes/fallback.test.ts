@@ -41,6 +41,34 @@ test.each<[cause: string, field: string, list: List]>([
   for (const plansOnly of [true, false]) expect(() => consumerWith(list({ plansOnly }))).not.toThrow()
 })
 
+test('the error for an option also offers to remove the option', () => {
+  expect(() => consumerWith([stickyAssignor({ groupInstanceId: 'a' })])).toThrow('Remove the option')
+})
+
+test.each(['onPartitionsAssigned', 'onPartitionsRevoked', 'onPartitionsLost'])(
+  "a plain assigner refuses %s, and its error offers the package's loop before anything that can lose records",
+  field => {
+    // The error for `version` would advise removing an option, so the callback has to be named first.
+    const options = { version: '1', [field]: () => {} }
+    const message = expect.stringMatching(
+      /cooperativeStickyAssignor\(\).*plansOnly: false.*#checklist .*only observes.*onRebalance.*plansOnly: true.*lose records/,
+    )
+    expect(() => consumerWith([stickyAssignor(options)])).toThrow(
+      expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message }),
+    )
+    expect(() => consumerWith([cooperativeStickyAssignor(options)])).not.toThrow()
+    for (const plansOnly of [true, false])
+      expect(() => consumerWith([stickyAssignor({ ...options, plansOnly })])).not.toThrow()
+  },
+)
+
+test('an assignor does not report on a consumer that it has refused', async () => {
+  const assignor = stickyAssignor({ onPartitionsRevoked() {} })
+  expect(() => consumerWith([assignor])).toThrow('onPartitionsRevoked')
+  expect(assignor.status().reason).toBe('no consumer uses this assigner yet')
+  expect((await assignor.handOver()).outcome).toBe('complete')
+})
+
 test('a later plansOnly: true agrees with a plain assigner, but does not decide in its place', () => {
   const list = [stickyAssignor(), rangeAssignor({ plansOnly: true })]
   expect(() => consumerWith(list)).not.toThrow()
@@ -50,4 +78,5 @@ test('a later plansOnly: true agrees with a plain assigner, but does not decide 
 test('the emergency switch hides no refusal, which would otherwise come when the switch is removed', () => {
   jest.replaceProperty(process, 'env', { KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' })
   expect(() => consumerWith([stickyAssignor({ groupInstanceId: 'a' })])).toThrow('option "groupInstanceId" needs')
+  expect(() => consumerWith([stickyAssignor({ onPartitionsLost() {} })])).toThrow('option "onPartitionsLost" needs')
 })

@@ -1,7 +1,7 @@
 import type { GroupProtocol } from '../cluster/requests'
 import { customAssignerAdvice, factories } from '../group/subscription'
 import { invalidOption, parseSwitch } from '../option-checks'
-import { type AssignorOptions, ownLoopOptions } from '../options'
+import { type AssignorOptions, ownLoopOptions, partitionCallbacks } from '../options'
 import { environment } from '../permissions'
 import type { Strategy } from '../planner/types'
 import { stockName } from '../protocol'
@@ -30,22 +30,39 @@ export const isPlainByDefault = (strategy: Strategy): boolean => strategy !== 'c
  * loop. `first` is the consumer's first assignor, which has chosen kafkajs' loop only by default.
  */
 export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: AssignorOptions): void {
-  const refusal = (field: string, cause: string, effect: string) =>
+  const refusal = (field: string, cause: string, advice: string) =>
     invalidOption(
       field,
-      `partitionAssigners: ${cause} needs this package's consume loop, but ${factories[first]}, the first assignor, keeps kafkajs' loop by default. Give the first assignor plansOnly: false to replace kafkajs' loop (see docs/migrating.md#checklist in this package's repository), or plansOnly: true to keep that loop, with which ${effect}`,
+      `partitionAssigners: ${cause} needs this package's consume loop, but ${factories[first]}, the first assignor, keeps kafkajs' loop by default. ${advice}`,
     )
-  const option = ownLoopOptions.find(name => options[name] !== undefined)
+  const checklist = "docs/migrating.md#checklist in this package's repository"
+  const chooseLoop = (effect: string) =>
+    `the first assignor plansOnly: false to replace kafkajs' loop (see ${checklist}), or plansOnly: true to keep that loop, with which ${effect}, and partition callbacks can lose records`
+  const isSet = (name: keyof AssignorOptions) => options[name] !== undefined
+
+  // The callbacks come first, because the advice for the other options would make a service with callbacks lose records.
+  const callback = partitionCallbacks.find(isSet)
+  if (callback)
+    throw refusal(
+      callback,
+      `option "${callback}"`,
+      `List only cooperativeStickyAssignor(), or give the first assignor plansOnly: false, and follow ${checklist}. If the callback only observes, as for a log, use onRebalance instead. Do not delete a callback that seeks or flushes. With plansOnly: true, kafkajs' loop calls the callback, but can lose records`,
+    )
+  const option = ownLoopOptions.find(isSet)
   if (option)
     throw refusal(
       option,
       `option "${option}"`,
-      'the option has no effect. For hand-overs and warm-ups, list only cooperativeStickyAssignor() instead',
+      `Remove the option, or give ${chooseLoop('the option has no effect')}. For hand-overs and warm-ups, list only cooperativeStickyAssignor() instead`,
     )
   if (!isPlainByDefault(strategy))
-    throw refusal('plansOnly', factories[strategy]!, 'both assignors only compute assignments')
+    throw refusal('plansOnly', factories[strategy]!, `Give ${chooseLoop('both assignors only compute assignments')}`)
   if (options.plansOnly === false)
-    throw refusal('plansOnly', `plansOnly: false on ${factories[strategy]}`, 'the later value has no effect')
+    throw refusal(
+      'plansOnly',
+      `plansOnly: false on ${factories[strategy]}`,
+      `Remove the option, or give ${chooseLoop('the later value has no effect')}`,
+    )
 }
 
 /**

@@ -28,7 +28,7 @@ const restartBrokers: Maintenance = async ({ cluster }) => {
 
 const cases: [name: string, maintenance: Maintenance, loadMs?: number, runs?: number][] = [
   ['partitions move one by one', moveOneByOne],
-  ['all partitions move at once, with a load of 4 s', moveAtOnce, 4000],
+  ['all partitions move at once, with `plansOnly: true` and a load of 4 s', moveAtOnce, 4000],
   ["a follower's partition moves, and metadata are stale for 3 s", moveWithStaleMetadata],
   ['the topic grows', grow],
   // These waits vary widely between runs.
@@ -38,7 +38,10 @@ const cases: [name: string, maintenance: Maintenance, loadMs?: number, runs?: nu
 /** Starts a pod that loads state in `onPartitionsAssigned`. With stock kafkajs, it pauses at GROUP_JOIN to do so. */
 function startPod(sim: Testbed, loadMs: number) {
   const load = () => sleep(loadMs)
-  const pod = sim.service({ defaultLoop: true, assignor: { onPartitionsAssigned: loadMs ? load : undefined } })
+  const pod = sim.service({
+    defaultLoop: true,
+    assignor: loadMs ? { plansOnly: true, onPartitionsAssigned: load } : {},
+  })
   if (loadMs && !pod.assignor)
     pod.on('GROUP_JOIN', () => {
       pod.consumer.pause([{ topic }])

@@ -1,4 +1,4 @@
-// What a bare `stickyAssignor()` changes for a running service, as its checklist in docs/migrating.md says.
+// What a plain assigner changes for a running service, as its checklist in docs/migrating.md says.
 import { type Expected, quick, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { offsetsAfter, type Row, rowOf, withDatabase } from '../stores'
@@ -40,7 +40,7 @@ const buffersInFailedRound = (discards: boolean, lost: Expected) =>
     const { sim, database } = withDatabase(testbed, { assigner: 'sticky' })
     const buffer: Row[] = []
     const onPartitionsAssigned = () => discards && buffer.splice(0)
-    const pod = sim.service({ defaultLoop: true, assignor: { onPartitionsAssigned } })
+    const pod = sim.service({ assignor: { plansOnly: true, onPartitionsAssigned } })
     setInterval(() => {
       const rows = buffer.splice(0)
       database.write(...rows)

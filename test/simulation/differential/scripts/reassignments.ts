@@ -103,7 +103,7 @@ const loadsState: Script = async testbed => {
     let isLoaded = false
     const onPartitionsRevoked = () => void (isLoaded = false)
     const onPartitionsAssigned = () => sleep(1000).then(() => (isLoaded = true))
-    const pod = sim.service(plainWith({ onPartitionsRevoked, onPartitionsAssigned }))
+    const pod = sim.service(plainWith({ plansOnly: true, onPartitionsRevoked, onPartitionsAssigned }))
     void pod.start({ eachMessage: each => isLoaded && stored.add(`${each.partition},${each.message.offset}`) })
   }
   await expectNoCost(sim, stored)
@@ -115,7 +115,7 @@ const dropsBuffer: Script = async testbed => {
   const stored = new Set<string>()
   for (const _ of range(4)) {
     const buffer: [number, number][] = []
-    const pod = sim.service(plainWith({ onPartitionsAssigned: () => void buffer.splice(0) }))
+    const pod = sim.service(plainWith({ plansOnly: true, onPartitionsAssigned: () => void buffer.splice(0) }))
     setInterval(() => {
       const offsets = [...new Map(buffer)].map(([id, offset]) => at(offset + 1, id))
       for (const each of buffer.splice(0)) stored.add(each.join())
