@@ -6,6 +6,8 @@ export type ErrorCode =
   | 'STICKY_ERR_INVALID_REQUEST'
   /** The mock timers of `node:test` were enabled before this package was loaded. */
   | 'STICKY_ERR_MOCK_TIMERS'
+  /** The consumer comes from a copy of kafkajs that is too old, such as the kafkajs 1 of a wrapper library. */
+  | 'STICKY_ERR_UNSUPPORTED_KAFKAJS'
   /** Another process has joined the group with this consumer's `groupInstanceId`. */
   | 'STICKY_ERR_FENCED_INSTANCE_ID'
 

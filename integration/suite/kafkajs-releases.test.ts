@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { cooperativeStickyAssignor, stickyAssignor } from '../../src'
 import { installed, run } from '../../test/support/cache'
 import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
@@ -75,4 +76,19 @@ test.each(versions)('kafkajs %s has the internals that the package relies on', a
 test('if kafkajs lacks an internal method, its own consume loop runs, and one warning names the method', async () => {
   const warnings = ['fallback-to-kafkajs runner.commitOffsets']
   expect(await consumeWith('2.2.4', 'commitOffsets')).toEqual({ ...expected, warnings })
+})
+
+test.each([
+  ['stickyAssignor()', stickyAssignor()],
+  ['cooperativeStickyAssignor()', cooperativeStickyAssignor()],
+])('%s refuses a consumer of kafkajs 1.16, which would read nothing once it leads its group', async (_, assignor) => {
+  const { Kafka }: typeof import('kafkajs') = require(await installed('kafkajs', '1.16.0'))
+  const kafka = new Kafka({ brokers: sharedKafka.brokers })
+  expect(() => kafka.consumer({ groupId: 'kafkajs-1', partitionAssigners: [assignor] })).toThrow(
+    expect.objectContaining({
+      code: 'STICKY_ERR_UNSUPPORTED_KAFKAJS',
+      message: expect.stringMatching(/too old.*npm ls kafkajs/),
+    }),
+  )
+  expect(assignor.status().reason).toBe('no consumer uses this assigner yet')
 })

@@ -4,10 +4,10 @@
  * `fallback-to-kafkajs` names it, and kafkajs runs its own consume loop. The exceptions:
  * - `connection` is checked for each new connection. If that check fails, the connection silently goes without the
  *   fixes in `workarounds/`.
- * - The fallback itself needs `cluster.findGroupCoordinator`. Without that method, `kafka.consumer()` throws.
- * - There is no fallback for what `socket.ts` calls, because every request needs it: `createBroker`,
- *   `connectionPoolBuilder.build`, a pool's `pool` and `send`, a connection's `connect`, `send` and `isConnected`, and
- *   the requests of `Broker`.
+ * - The fallback itself needs `cluster.findGroupCoordinator`, and `cluster.connectionPoolBuilder.build`, which
+ *   kafkajs 1 lacks. Without those methods, `kafka.consumer()` throws.
+ * - There is no fallback for what else `socket.ts` calls, because every request needs it: `createBroker`, a pool's
+ *   `pool` and `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`.
  * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and static.test.ts
  *   fails.
  * - `cluster.findBroker` and `cluster.brokerPool.refreshMetadata` are not checked, because they are needed only under
