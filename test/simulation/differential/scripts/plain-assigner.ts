@@ -1,8 +1,10 @@
 // What a plain assigner changes for a running service, as its checklist in docs/migrating.md says.
-import { type Expected, quick, range, sleep } from '../helpers'
+import type { EachBatch } from '../../driver/service'
+import { at, type Expected, outcome, quick, range, sleep, some } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
-import { offsetsAfter, type Row, rowOf, withDatabase } from '../stores'
+import { offsetsAfter, type Row, rowOf, rowsOf, withDatabase } from '../stores'
 import { supervise } from '../supervise'
+import type { Testbed } from '../testbed'
 
 const plain = { ...quick, defaultLoop: true }
 
@@ -55,7 +57,97 @@ const buffersInFailedRound = (discards: boolean, lost: Expected) =>
     sim.check('lost', database.lost, lost)
   })
 
+/** `onPartitionsRevoked` commits the handled records at `disconnect()`. */
+const commitsAtStop = (plansOnly: boolean, committed: number) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ assigner: 'sticky', records: 5 })
+    let commit = 'was not tried'
+    const onPartitionsRevoked = async () => (commit = await outcome(pod.consumer.commitOffsets([at(5)])))
+    const pod = sim.service({ assignor: { plansOnly, onPartitionsRevoked } })
+    await pod.start({ autoCommit: false })
+    await sleep(1000).then(pod.consumer.disconnect)
+    sim.check('the commit', commit, 'resolves')
+    sim.expect({ handled: 5, committed: [committed] })
+  })
+
+/** A pod stops in the middle of a batch, whose `eachBatch` returns early. A second pod then starts. */
+const returnsEarly =
+  (eachBatchAutoResolve: boolean, lost: Expected): Script =>
+  async testbed => {
+    const { sim, database } = withDatabase(testbed, { assigner: 'sticky', records: 100 })
+    const eachBatch: EachBatch = async payload => {
+      for (const row of rowsOf(payload)) {
+        if (!payload.isRunning()) return
+        await sleep(20).then(() => database.write(row))
+        payload.resolveOffset(String(row.offset))
+      }
+    }
+    const start = () => sim.start({ eachBatch, eachBatchAutoResolve }, plain)
+    const first = await start()
+    await sleep(500).then(first.consumer.disconnect)
+    await start().then(() => sleep(10_000))
+    sim.check('lost', database.lost, lost)
+  }
+
+/** Retention has deleted 20 of 100 records, among them the one at the committed offset. */
+const isBehindRetention =
+  (fromBeginning: boolean, handled: number): Script =>
+  async testbed => {
+    const { sim } = withDatabase(testbed, { assigner: 'sticky', records: 100 })
+    sim.commit(0, 10)
+    sim.partition().start = 20
+    await sim.start({}, { ...plain, fromBeginning })
+    await sleep(10_000)
+    sim.expect({ handled })
+  }
+
+type Outage = (sim: Testbed) => Promise<unknown>
+
+/** For two minutes, the coordinator answers with UNKNOWN_SERVER_ERROR, as it does if the group is too large to store. */
+const cannotStoreGroup: Outage = async ({ cluster: { refusals } }) => {
+  refusals.group = -1
+  await sleep(120_000)
+  refusals.group = 0
+}
+
+/** For two minutes, no broker is the group's coordinator. */
+const hasNoCoordinator: Outage = async ({ cluster }) => {
+  const { coordinator } = cluster
+  cluster.coordinator = -1
+  cluster.publish(0)
+  await sleep(120_000)
+  cluster.moveCoordinator(coordinator)
+}
+
+/** Records arrive after `outage`. With `exits`, a pod exits if CRASH has `restart: false`, and starts again 10 s later. */
+const goesThrough =
+  (outage: Outage, { exits }: { exits: boolean }, unhandled: Expected): Script =>
+  async testbed => {
+    const sim = testbed({ assigner: 'sticky', partitions: 4 })
+    function start(): Promise<unknown> {
+      const pod = sim.service({ defaultLoop: true })
+      if (exits) pod.on('CRASH', ({ restart }) => void (restart || sleep(10_000).then(start)))
+      return pod.start()
+    }
+    for (const _ of range(2)) await start()
+    await sleep(10_000)
+    await outage(sim)
+    sim.fill(5)
+    await sleep(120_000)
+    sim.expect({ unhandled })
+  }
+
 export default {
+  "plain assigner: a callback's commit at a stop resolves, and commits nothing": commitsAtStop(true, -1),
+  "plain assigner: the package's loop makes that commit": commitsAtStop(false, 5),
+  'plain assigner: an eachBatch that returns at a stop loses the rest of its batch': returnsEarly(true, some),
+  'plain assigner: without eachBatchAutoResolve, that eachBatch loses nothing': returnsEarly(false, 0),
+  'plain assigner: a group behind its retention skips the records that remain': isBehindRetention(false, 0),
+  'plain assigner: with fromBeginning, that group reads the records that remain': isBehindRetention(true, 80),
+  'plain assigner: a group that was too large stays stopped': goesThrough(cannotStoreGroup, { exits: false }, 20),
+  'plain assigner: such a group recovers if its pods exit': goesThrough(cannotStoreGroup, { exits: true }, 0),
+  'plain assigner: a group that had no coordinator stays stopped': goesThrough(hasNoCoordinator, { exits: false }, 20),
+  'plain assigner: that group recovers too if its pods exit': goesThrough(hasNoCoordinator, { exits: true }, 0),
   'plain assigner: a callback that discards buffered records loses them after a failed round': buffersInFailedRound(
     true,
     count => count > 0,
