@@ -1,7 +1,7 @@
-/** A new group chooses its start in `onPartitionsAssigned`, and partitions move before it has done so. */
+/** The two ways to start a new group at a timestamp. docs/recipes.md quotes this file. */
 import { expect, test } from '@jest/globals'
 import type { Consumer } from 'kafkajs'
-import { cooperativeStickyAssignor, type PartitionsEvent } from '../../src'
+import { cooperativeStickyAssignor, type PartitionsEvent, stickyAssignor } from '../../src'
 import { clientOf, stableMembers } from '../../test/support/broker-view'
 import { sharedAdmin as admin, sharedKafka } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
@@ -13,7 +13,7 @@ const partitions = [0, 1, 2, 3]
 const timestamp = Date.now() - 60_000
 
 /** Sends a record to each partition for each of these times, in ms after `timestamp`. Returns the records' values. */
-async function send(...times: number[]) {
+async function send(topic: string, ...times: number[]) {
   const messages = partitions.flatMap(partition =>
     times.map(ms => ({ partition, timestamp: String(timestamp + ms), value: `${partition} at ${ms}` })),
   )
@@ -32,10 +32,10 @@ async function startsOf(assigned: readonly number[]) {
   return starts.filter(({ partition }) => assigned.includes(partition) && isNew(partition))
 }
 
-test('a new group of two pods starts at a timestamp, and skips nothing after it', async () => {
+test('a new group seeks to a timestamp in onPartitionsAssigned, and skips nothing although partitions move', async () => {
   await createTopics(admin, { [topic]: partitions.length })
-  await send(-2, -1)
-  const wanted = await send(0, 1, 2)
+  await send(topic, -2, -1)
+  const wanted = await send(topic, 0, 1, 2)
   const handled: string[] = []
   const consumers: Consumer[] = []
   const calls = new Set<string>()
@@ -65,9 +65,37 @@ test('a new group of two pods starts at a timestamp, and skips nothing after it'
       return members.every(({ assignment }) => assignment[topic]?.length === 2)
     })
     // These records are read wherever a partition has started, so the wait ends even if the earlier ones are skipped.
-    const last = await send(3)
+    const last = await send(topic, 3)
     await until('that the last records are handled', () => last.every(value => handled.includes(value)))
     expect(handled.toSorted()).toEqual([...wanted, ...last].sort())
+  } finally {
+    await Promise.all(consumers.map(consumer => consumer.disconnect()))
+  }
+})
+
+test('a new group with a bare stickyAssignor() starts at a timestamp if its offsets are set first', async () => {
+  const topic = 'offsets-at-timestamp'
+  const groupId = topic
+  await createTopics(admin, { [topic]: partitions.length })
+  await send(topic, -2, -1)
+  const wanted = await send(topic, 0, 1, 2)
+
+  await admin.setOffsets({ groupId, topic, partitions: await admin.fetchTopicOffsetsByTimestamp(topic, timestamp) })
+
+  const handled = new Set<string>()
+  const consumers = ['first', 'second'].map(clientId =>
+    clientOf(sharedKafka, { clientId }).consumer({ groupId, partitionAssigners: [stickyAssignor()] }),
+  )
+  async function start(consumer: Consumer) {
+    await consumer.connect()
+    await consumer.subscribe({ topic, fromBeginning: false })
+    await consumer.run({ eachMessage: async ({ message }) => void handled.add(String(message.value)) })
+  }
+  try {
+    await Promise.all(consumers.map(start))
+    const last = await send(topic, 3)
+    await until('that the last records are handled', () => last.every(value => handled.has(value)))
+    expect([...handled].sort()).toEqual([...wanted, ...last].sort())
   } finally {
     await Promise.all(consumers.map(consumer => consumer.disconnect()))
   }
