@@ -56,7 +56,7 @@ async function outcomeOf(kafka: KafkaAddress, name: string): Promise<string> {
   const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic, assigner: 'cooperative-sticky' })
   try {
     const remark = await scenarios[name as keyof typeof scenarios](group, topic)
-    await group.everyRecordOnce()
+    await group.everyRecordOnce({ plainAsStock: true })
     for (const { config, crashes } of group.members) if (config.assigner !== 'stock') deepEqual(crashes, [])
     return remark ? `passed, ${remark}` : 'passed'
   } catch (error) {

@@ -5,6 +5,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { clientOf } from '../../test/support/broker-view'
 import type { GroupDriver } from '../../test/support/driver'
+import type { MemberConfig } from '../../test/support/member/protocol'
 import type { MemberProcess } from '../../test/support/member-process'
 import { until } from '../../test/support/wait'
 
@@ -41,19 +42,28 @@ async function join(group: GroupDriver, topic: string): Promise<void> {
   equal(revoked().length - before, 4)
 }
 
-export async function changeOverAndBack(group: GroupDriver): Promise<void> {
+/** Replaces two members of stock kafkajs one by one with members that have the `next` assigner, and back. */
+async function rollForthAndBack(group: GroupDriver, next: Pick<MemberConfig, 'assigner' | 'defaultLoop'>) {
   await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigner: stock })))
   await working(group)
   const protocols: string[] = []
-  for (const assigner of [ours, stock] as const)
+  for (const config of [next, { assigner: stock } as const])
     for (const member of group.running) {
       await member.terminate()
-      await group.addWith(`${member.name}-next`, { assigner })
-      protocols.push((await working(group)).protocol)
+      await group.addWith(`${member.name}-next`, config)
+      await working(group)
+      // The broker is asked, because the GROUP_JOIN event of a plain assigner that leads always names that assigner.
+      protocols.push((await group.admin.describeGroups([group.groupId])).groups[0]!.protocol)
     }
   const eager = 'RoundRobinAssigner'
-  deepEqual(protocols, [eager, ours, eager, eager])
+  deepEqual(protocols, [eager, next.assigner, eager, eager])
 }
+
+export const changeOverAndBack = (group: GroupDriver) => rollForthAndBack(group, { assigner: ours })
+
+/** The deploy of the README's first diff, a bare `stickyAssignor()`, and its rollback. */
+export const plainAssignerAndBack = (group: GroupDriver) =>
+  rollForthAndBack(group, { assigner: 'sticky', defaultLoop: true })
 
 export const withInstanceId = (groupInstanceId: string) => ({
   options: { groupInstanceId },
@@ -125,6 +135,7 @@ export const scenarios = {
   leave: loseMember('terminate'),
   kill: loseMember('kill'),
   'changeover and back': changeOverAndBack,
+  'plain assigner and back': plainAssignerAndBack,
   'static members': (group: GroupDriver) => restartStaticMember(group),
   transactions,
 }

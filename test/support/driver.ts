@@ -215,12 +215,15 @@ export class GroupDriver {
     deepEqual(overlaps.slice(0, 3), [])
   }
 
-  /** Like `nothingLost()`, but fails for every rule of checker.ts. */
-  async everyRecordOnce(): Promise<void> {
+  /**
+   * Like `nothingLost()`, but fails for every rule of checker.ts. Stock kafkajs can leave handled records uncommitted
+   * in a rebalance. `plainAsStock` judges the members with `defaultLoop`, which run the same loop, in the same way.
+   */
+  async everyRecordOnce({ plainAsStock = false } = {}): Promise<void> {
     await this.nothingLost()
     const mayLeaveUncommitted = (name: string) => {
-      const { assigner, run } = this.member(name).config
-      return assigner === 'stock' || run?.autoCommit === false
+      const { assigner, defaultLoop = false, run } = this.member(name).config
+      return assigner === 'stock' || (plainAsStock && defaultLoop) || run?.autoCommit === false
     }
     deepEqual(this.ledger.violations(mayLeaveUncommitted).slice(0, 3), [])
   }
