@@ -121,7 +121,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
     return Object.assign(
       (config: AssignerConfig) => {
         const consumer = consumerOf(config, strategy, options)
-        // This call can refuse the consumer, on which `status()` and `handOver()` must then not report.
+        // If this call refuses the consumer, this assignor's `status()` and `handOver()` must not report on it.
         const assigner = consumer.assigner(strategy, options)
         newest = consumer
         all = [...all.filter(each => each.deref() && each.deref() !== newest), new WeakRef(newest)]

@@ -37,7 +37,7 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
     )
   const checklist = "docs/migrating.md#checklist in this package's repository"
   const chooseLoop = (effect: string) =>
-    `the first assignor plansOnly: false to replace kafkajs' loop (see ${checklist}), or plansOnly: true to keep that loop, with which ${effect}, and partition callbacks can lose records`
+    `the first assignor plansOnly: false to replace kafkajs' loop (see ${checklist}), or plansOnly: true to keep that loop. With true, ${effect}, and partition callbacks can lose records`
   const isSet = (name: keyof AssignorOptions) => options[name] !== undefined
 
   // The callbacks come first, because the advice for the other options would make a service with callbacks lose records.
@@ -46,7 +46,7 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
     throw refusal(
       callback,
       `option "${callback}"`,
-      `List only cooperativeStickyAssignor(), or give the first assignor plansOnly: false, and follow ${checklist}. If the callback only observes, as for a log, use onRebalance instead. Do not delete a callback that seeks or flushes. With plansOnly: true, kafkajs' loop calls the callback, but can lose records`,
+      `List only cooperativeStickyAssignor(), or give the first assignor plansOnly: false, and follow ${checklist}. If the callback only observes, as for a log, use onRebalance instead. Do not delete a callback that seeks or flushes. With plansOnly: true, or beside a custom assigner, kafkajs' loop calls the callback, but can lose records`,
     )
   const option = ownLoopOptions.find(isSet)
   if (option)
