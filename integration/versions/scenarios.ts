@@ -51,9 +51,11 @@ async function rollForthAndBack(group: GroupDriver, next: Pick<MemberConfig, 'as
     for (const member of group.running) {
       await member.terminate()
       await group.addWith(`${member.name}-next`, config)
-      await working(group)
-      // The broker is asked, because the GROUP_JOIN event of a plain assigner that leads always names that assigner.
-      protocols.push((await group.admin.describeGroups([group.groupId])).groups[0]!.protocol)
+      const { leader, protocol: reported } = await working(group)
+      const { protocol } = (await group.admin.describeGroups([group.groupId])).groups[0]!
+      // The GROUP_JOIN event of a plain assigner that leads always names that assigner, whatever the group uses.
+      if (!leader.config.defaultLoop) equal(reported, protocol)
+      protocols.push(protocol)
     }
   const eager = 'RoundRobinAssigner'
   deepEqual(protocols, [eager, next.assigner, eager, eager])
