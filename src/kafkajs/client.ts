@@ -3,7 +3,7 @@
 import type { CrashEvent, KafkaJSCluster } from './internals'
 
 const unconnectedPool = async ({ connectionPoolBuilder }: KafkaJSCluster) =>
-  connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 })
+  connectionPoolBuilder.build({ host: 'localhost', port: 1 })
 
 export async function clientIdOf(cluster: KafkaJSCluster): Promise<string> {
   return (await unconnectedPool(cluster))?.clientId ?? ''
