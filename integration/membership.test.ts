@@ -53,11 +53,14 @@ const bareSticky = { assigner: 'sticky', defaultLoop: true } as const
 
 test.each([
   ['stickyAssignor()', bareSticky],
-  ['cooperativeStickyAssignor({ plansOnly: true })', { assigner: 'cooperative-sticky', options: { plansOnly: true } }],
+  [
+    'cooperativeStickyAssignor({ keepKafkaJSLoop: true })',
+    { assigner: 'cooperative-sticky', options: { keepKafkaJSLoop: true } },
+  ],
 ] as const)(
   '%s: each added or killed member moves the fewest partitions, logs it, and loses no record',
   async (_, config) => {
-    const group = await startGroup({ topics: { [`plans-only-${config.assigner}`]: 12 }, ...config })
+    const group = await startGroup({ topics: { [`kafkajs-loop-${config.assigner}`]: 12 }, ...config })
     const expectMoved = movesOf(group)
     const [leader] = await group.add('a')
     await group.settled()

@@ -21,7 +21,7 @@ const variants = {
   'readme-laptop': example,
   'readme-crash': example,
   'readme-rethrow': example.replace('process.exit(1)', 'throw payload.error'),
-  'readme-plans-only': example
+  'readme-kafkajs-loop': example
     .replace(/^import .+ from 'kafkajs-sticky-assignor'/m, readmeDiff.importLine)
     .replace('cooperativeStickyAssignor()', /\[(.+)\]/.exec(readmeDiff.optionLine)![1]!),
 }
@@ -79,8 +79,8 @@ test('outside Kubernetes, Ctrl-C makes the example leave its group without waiti
 })
 
 test("the example also runs with the README's plain assigner, in a Deployment's pod", async () => {
-  await startTraffic('readme-plans-only')
-  const program = start('readme-plans-only', pod('readme-5d4f8c7b9-x2k8p'))
+  await startTraffic('readme-kafkajs-loop')
+  const program = start('readme-kafkajs-loop', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(program, record)
   expect(await program.end('SIGTERM')).toBe(0)
   expect(program.output.filter(line => /"WARN".*StickyAssignor|hand-over/.test(line))).toEqual([])

@@ -58,7 +58,7 @@ export interface AssignorFactory {
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
  * Partitions that do not move are consumed throughout a rebalance. Any client with this protocol can share the group.
  *
- * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
+ * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `keepKafkaJSLoop: true`.
  *
  * List this assignor first. Later entries in `partitionAssigners` can change how the consumer rebalances:
  * - With kafkajs' own `roundRobin` as the second assigner, the consumer stays cooperative.
@@ -75,7 +75,7 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
  * `evenTopics` and racks allow. Rebalances are eager: every member stops consuming all its partitions until the
  * rebalance has ended. The wire format is Java's, so other clients can share the group.
  *
- * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `plansOnly`).
+ * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `keepKafkaJSLoop`).
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -85,7 +85,7 @@ export const stickyAssignor = factory('stickyAssignor', 'sticky')
  * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's
  * partitions, so that topics with equal partition counts are co-partitioned.
  *
- * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `plansOnly`).
+ * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `keepKafkaJSLoop`).
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -95,7 +95,7 @@ export const rangeAssignor = factory('rangeAssignor', 'range')
  * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner,
  * which has the protocol name `RoundRobinAssigner` and ignores the other members' subscriptions.
  *
- * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `plansOnly`).
+ * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `keepKafkaJSLoop`).
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */

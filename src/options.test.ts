@@ -17,7 +17,7 @@ test.each([
   ['version', 'got an empty string', { version: '' }],
   ['stateDirectory', 'the path of a directory, or false, got boolean', { stateDirectory: true }],
   ['evenTopics', 'true or false, got string "false"', { evenTopics: 'false' }],
-  ['plansOnly', 'true or false, got string "1"', { plansOnly: '1' }],
+  ['keepKafkaJSLoop', 'true or false, got string "1"', { keepKafkaJSLoop: '1' }],
 ])('the error for an invalid %s says: %s', (field, text, options) => {
   expect(() => cooperativeStickyAssignor(options as never)).toThrow(
     expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(text) }),
@@ -45,14 +45,16 @@ test('an assignor that would ignore evenTopics refuses it', () => {
   expect(() => rangeAssignor({ evenTopics: true })).toThrow(expect.objectContaining({ field: 'evenTopics' }))
 })
 
-test('plansOnly can be added to any options, although some of them then have no effect', () => {
+test('keepKafkaJSLoop can be added to any options, although some of them then have no effect', () => {
   const options = { version: 'abc', groupInstanceId: 'pod-1', onStop: 'remain', onWarmUp() {} } as const
-  expect(() => validateOptions('stickyAssignor', { ...options, plansOnly: true })).not.toThrow()
-  expect(() => mergeOptions({ plansOnly: true }, options)).not.toThrow()
+  expect(() => validateOptions('stickyAssignor', { ...options, keepKafkaJSLoop: true })).not.toThrow()
+  expect(() => mergeOptions({ keepKafkaJSLoop: true }, options)).not.toThrow()
 })
 
-test('plansOnly on the second assigner only is refused, because the first has already taken over', () => {
-  expect(() => mergeOptions({}, { plansOnly: true })).toThrow(expect.objectContaining({ field: 'plansOnly' }))
+test('keepKafkaJSLoop on the second assigner only is refused, because the first has already taken over', () => {
+  expect(() => mergeOptions({}, { keepKafkaJSLoop: true })).toThrow(
+    expect.objectContaining({ field: 'keepKafkaJSLoop' }),
+  )
 })
 
 test.each([

@@ -43,7 +43,7 @@ const metricNames = registry.getMetricsAsArray().map(({ name }) => name)
 const options = found(source('options.ts'), /^ {2}readonly (\w+)\?:/gm)
 
 test('every option has a section in docs/api.md that starts with its default, and nothing else has', () => {
-  expect(options).toContain('plansOnly')
+  expect(options).toContain('keepKafkaJSLoop')
   expect(found(api, /^### `(\w+)`\n+Default: /gm)).toEqual(options)
 })
 
@@ -54,7 +54,7 @@ test('the table of options has every option, and it and the sections give the de
   const stormLimits = source('report/storm-watch.ts').matchAll(/(\w+)(?:: \w+)? = ([\d_]+)(?=.*\} = limits)/g)
   const defaults: Record<string, unknown> = {
     ...memberOptions({}, { heartbeatInterval: 3000, sessionTimeout: 30_000 }),
-    plansOnly: isPlainByDefault('cooperative-sticky'),
+    keepKafkaJSLoop: isPlainByDefault('cooperative-sticky'),
     evenTopics: JSON.parse(found(source('planner/index.ts'), /evenTopics = (\w+) \}/g)[0]!),
     stormWatch: Object.fromEntries(
       [...stormLimits].map(([, name, value]) => [name, Number(value!.replaceAll('_', ''))]),

@@ -45,7 +45,7 @@ export async function installSides(names?: string[]): Promise<[string, Side][]> 
   const command = needsConfluent ? await confluentMember() : []
   const all: Record<string, Side> = {
     stock,
-    'ours-plans-only': {
+    'ours-kafkajs-loop': {
       ...ours,
       title: '`stickyAssignor()`',
       config: { assigner: 'sticky', defaultLoop: true, withoutWarmUp: true, handOver: false },

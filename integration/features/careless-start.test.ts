@@ -20,11 +20,11 @@ beforeAll(async () => {
 function service(
   kafkajs: typeof import('kafkajs'),
   plugin: typeof import('../../src'),
-  { brokers, topics, plansOnly }: { brokers: string[]; topics: string[]; plansOnly: boolean },
+  { brokers, topics, keepKafkaJSLoop }: { brokers: string[]; topics: string[]; keepKafkaJSLoop: boolean },
 ) {
   const consumer = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING }).consumer({
-    groupId: `careless-${plansOnly}`,
-    partitionAssigners: [plugin.cooperativeStickyAssignor({ plansOnly })],
+    groupId: `careless-${keepKafkaJSLoop}`,
+    partitionAssigners: [plugin.cooperativeStickyAssignor({ keepKafkaJSLoop })],
   })
   let unread = topics.length
   void consumer.connect()
@@ -38,9 +38,9 @@ function service(
 }
 
 test.each([false, true])(
-  'a process that awaits nothing reads, disconnects and exits (plansOnly: %p)',
-  async plansOnly => {
-    const settings = JSON.stringify({ brokers: sharedKafka.brokers, topics, plansOnly })
+  'a process that awaits nothing reads, disconnects and exits (keepKafkaJSLoop: %p)',
+  async keepKafkaJSLoop => {
+    const settings = JSON.stringify({ brokers: sharedKafka.brokers, topics, keepKafkaJSLoop })
     const program = `(${service})(require('kafkajs'), require('./'), ${settings})`
     // This rejects unless the process exits by itself, with the code 0.
     const { stdout } = await run(process.execPath, ['-e', program], { cwd: root, timeout: 30_000 })

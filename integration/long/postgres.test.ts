@@ -37,8 +37,8 @@ const throughFreeze = 'a member frozen in a transaction blocks nobody, and count
 testRecipe('own-offsets.js', throughFreeze, freezesInTransaction({}))
 testRecipe(
   'own-offsets.js',
-  `under plansOnly, ${throughFreeze}`,
-  freezesInTransaction({ KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' }),
+  `under keepKafkaJSLoop, ${throughFreeze}`,
+  freezesInTransaction({ KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' }),
 )
 
 testRecipe('own-offsets.js', 'a record counts once if its COMMIT times out but succeeds', async bed => {

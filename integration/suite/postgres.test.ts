@@ -63,8 +63,8 @@ const changesMembers = (env: Record<string, string>) => async (bed: Testbed) => 
 const throughChanges = 'each record is stored once as members are added, stopped and killed'
 testRecipe(
   'buffer.js',
-  `under plansOnly, ${throughChanges}`,
-  changesMembers({ KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' }),
+  `under keepKafkaJSLoop, ${throughChanges}`,
+  changesMembers({ KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' }),
 )
 
 for (const recipe of cooperativeRecipes) {

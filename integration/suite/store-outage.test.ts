@@ -6,10 +6,14 @@ import { startGroup } from '../../test/support/shared-kafka'
 import { until } from '../../test/support/wait'
 import { temporaryDirectory } from '../../test/support/watchdog'
 
-test.each([false, true])('no member crashes while the store is away (plansOnly: %p)', async plansOnly => {
+test.each([false, true])('no member crashes while the store is away (keepKafkaJSLoop: %p)', async keepKafkaJSLoop => {
   const store = join(temporaryDirectory('store'), 'state')
   writeFileSync(store, '')
-  const group = await startGroup({ topics: { [`store-outage-${plansOnly}`]: 3 }, store, options: { plansOnly } })
+  const group = await startGroup({
+    topics: { [`store-outage-${keepKafkaJSLoop}`]: 3 },
+    store,
+    options: { keepKafkaJSLoop },
+  })
   const [leaving, ...others] = await group.add('a', 'b', 'c')
   await group.settled()
 

@@ -1,5 +1,5 @@
 // The steps that a member takes after its SyncGroup has succeeded. They are shared by this package's own member
-// (rounds.ts) and by the member that runs on kafkajs' loop (kafkajs/plans-only/). Both call the steps in the order of
+// (rounds.ts) and by the member that runs on kafkajs' loop (kafkajs/kafkajs-loop/). Both call the steps in the order of
 // this file, and update their own state in between.
 
 import type { JoinGroupResponse } from '../cluster/requests'
@@ -46,7 +46,7 @@ export function readAssignment({ subscription, reporter }: Pick<Group, 'subscrip
   return { received, assigned: subscription.subscribed(received), extension: { ...extension, added, incoming } }
 }
 
-interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isPlansOnly' | 'afterLoss'> {
+interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss'> {
   readonly joined: JoinedRound
   readonly synced: SyncedRound
   /** The member's previous round in the same `run()`. */
@@ -56,7 +56,7 @@ interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isPlansOnl
 /** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
 export function keepAssignment(
   group: Pick<Group, 'subscription' | 'gains' | 'leader' | 'callbacks' | 'cluster' | 'reporter'>,
-  { joined, synced, previous, assigned, isCooperative, isPlansOnly, afterLoss }: Outcome,
+  { joined, synced, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss }: Outcome,
 ): Round {
   const { subscription, leader, callbacks } = group
   const { memberId, leaderId, joinMs } = joined
@@ -71,7 +71,7 @@ export function keepAssignment(
     memberId,
     leaderId,
     isCooperative,
-    isPlansOnly,
+    isKafkaJSLoop,
     durationMs: now() - joined.startedAt,
     joinMs,
     callbackMs: callbacks.takeSpentMs(),

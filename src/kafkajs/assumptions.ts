@@ -11,7 +11,7 @@
  * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and static.test.ts
  *   fails.
  * - `cluster.findBroker` and `cluster.brokerPool.refreshMetadata` are not checked, because they are needed only under
- *   kafkajs' own loop: with the plain assigner, and in a fallback (`plans-only/former-leaders.ts`). That file also
+ *   kafkajs' own loop: with the plain assigner, and in a fallback (`kafkajs-loop/former-leaders.ts`). That file also
  *   relies on `ConsumerGroup.recoverFromFetch`, which must answer an error named `KafkaJSBrokerNotFound` with a
  *   metadata refresh and no join.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.

@@ -11,7 +11,7 @@ import type { Reporter } from '../report/reporter'
  * If this environment variable is 1, kafkajs runs its own consume loop. This package still computes the assignments,
  * and keeps kafkajs from joining again when a partition changes its broker.
  */
-const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
+const keepKafkaJSLoopVariable = 'KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP'
 
 /**
  * Why kafkajs runs its own consume loop. `custom-assigner` and `internals` may be detected only in `consumer.run()`.
@@ -22,7 +22,7 @@ export type Fallback =
   | { readonly reason: 'custom-assigner'; readonly assigner: string }
   | { readonly reason: 'internals'; readonly missing: string }
 
-/** The default of the option `plansOnly`. Only cooperative rebalances need this package's consume loop. */
+/** The default of the option `keepKafkaJSLoop`. Only cooperative rebalances need this package's consume loop. */
 export const isPlainByDefault = (strategy: Strategy): boolean => strategy !== 'cooperative-sticky'
 
 /**
@@ -37,7 +37,7 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
     )
   const checklist = "docs/migrating.md#checklist in this package's repository"
   const chooseLoop = (effect: string) =>
-    `the first assignor plansOnly: false to replace kafkajs' loop (see ${checklist}), or plansOnly: true to keep that loop. With true, ${effect}, and partition callbacks can lose records`
+    `the first assignor keepKafkaJSLoop: false to replace kafkajs' loop (see ${checklist}), or keepKafkaJSLoop: true to keep that loop. With true, ${effect}, and partition callbacks can lose records`
   const isSet = (name: keyof AssignorOptions) => options[name] !== undefined
 
   // The callbacks come first, because the advice for the other options would make a service with callbacks lose records.
@@ -46,7 +46,7 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
     throw refusal(
       callback,
       `option "${callback}"`,
-      `List only cooperativeStickyAssignor(), or give the first assignor plansOnly: false, and follow ${checklist}. If the callback only observes, as for a log, use onRebalance instead. Do not delete a callback that seeks or flushes. With plansOnly: true, or beside a custom assigner, kafkajs' loop calls the callback, but can lose records`,
+      `List only cooperativeStickyAssignor(), or give the first assignor keepKafkaJSLoop: false, and follow ${checklist}. If the callback only observes, as for a log, use onRebalance instead. Do not delete a callback that seeks or flushes. With keepKafkaJSLoop: true, or beside a custom assigner, kafkajs' loop calls the callback, but can lose records`,
     )
   const option = ownLoopOptions.find(isSet)
   if (option)
@@ -56,30 +56,34 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
       `Remove the option, or give ${chooseLoop('the option has no effect')}. For hand-overs and warm-ups, list only cooperativeStickyAssignor() instead`,
     )
   if (!isPlainByDefault(strategy))
-    throw refusal('plansOnly', factories[strategy]!, `Give ${chooseLoop('both assignors only compute assignments')}`)
-  if (options.plansOnly === false)
     throw refusal(
-      'plansOnly',
-      `plansOnly: false on ${factories[strategy]}`,
+      'keepKafkaJSLoop',
+      factories[strategy]!,
+      `Give ${chooseLoop('both assignors only compute assignments')}`,
+    )
+  if (options.keepKafkaJSLoop === false)
+    throw refusal(
+      'keepKafkaJSLoop',
+      `keepKafkaJSLoop: false on ${factories[strategy]}`,
       `Remove the option, or give ${chooseLoop('the later value has no effect')}`,
     )
 }
 
 /**
- * The fallback that the option `plansOnly` or the environment variable asks for, if any. An unknown value of the
+ * The fallback that the option `keepKafkaJSLoop` or the environment variable asks for, if any. An unknown value of the
  * variable only causes a warning, because a typing error in an emergency must not end the consumer.
  */
 export function requestedFallback(
-  { plansOnly }: AssignorOptions,
+  { keepKafkaJSLoop }: AssignorOptions,
   reporter: Pick<Reporter, 'warn'>,
 ): Fallback | undefined {
-  if (plansOnly) return { reason: 'option' }
-  const isOn = parseSwitch(environment(plansOnlyVariable))
+  if (keepKafkaJSLoop) return { reason: 'option' }
+  const isOn = parseSwitch(environment(keepKafkaJSLoopVariable))
   if (isOn === null)
     reporter.warn(
       'variable-ignored',
-      { variable: plansOnlyVariable },
-      `${plansOnlyVariable} has an unknown value, and is ignored. Set it to 1 to let kafkajs run its own consume loop, or to 0`,
+      { variable: keepKafkaJSLoopVariable },
+      `${keepKafkaJSLoopVariable} has an unknown value, and is ignored. Set it to 1 to let kafkajs run its own consume loop, or to 0`,
     )
   return isOn ? { reason: 'environment' } : undefined
 }
@@ -93,7 +97,7 @@ export function fallbackUnless(useInternals: () => void): Fallback | undefined {
   }
 }
 
-/** Warns once of a fallback, unless its reason is the option `plansOnly`, or the default of that option. */
+/** Warns once of a fallback, unless its reason is the option `keepKafkaJSLoop`, or the default of that option. */
 export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'warnOnce'>): void {
   if (fallback.reason === 'option') return
   reporter.warnOnce(
@@ -110,7 +114,7 @@ export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Re
   reporter.warnOnce(
     'options-ignored',
     { options: ignored },
-    `kafkajs runs its own consume loop (plansOnly), so these options have no effect: ${ignored}`,
+    `kafkajs runs its own consume loop (keepKafkaJSLoop), so these options have no effect: ${ignored}`,
   )
 }
 
@@ -140,14 +144,14 @@ export function logRefusedProtocols(protocols: readonly GroupProtocol[], reporte
   reporter.error(
     'protocol-refused',
     { memberProtocols },
-    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. If you add cooperativeStickyAssignor() after a plain assigner, also give the plain assigner plansOnly: true. ${customAssignerAdvice}. In a NestJS ClientKafka, remove partitionAssigners instead`,
+    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. If you add cooperativeStickyAssignor() after a plain assigner, also give the plain assigner keepKafkaJSLoop: true. ${customAssignerAdvice}. In a NestJS ClientKafka, remove partitionAssigners instead`,
   )
 }
 
 function explain(fallback: Exclude<Fallback, { reason: 'option' }>): string {
   switch (fallback.reason) {
     case 'environment':
-      return `${plansOnlyVariable} is set`
+      return `${keepKafkaJSLoopVariable} is set`
     case 'custom-assigner':
       return `partitionAssigners lists the custom assigner ${fallback.assigner}. ${customAssignerAdvice}`
     case 'internals':

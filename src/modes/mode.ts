@@ -5,7 +5,7 @@ import type { PartitionList } from '../protocol'
 
 /**
  * What differs between the two ways to run a consumer: with this package's consume loop (`own-loop.ts`), or with
- * kafkajs' consume loop (`plans-only.ts`).
+ * kafkajs' consume loop (`kafkajs-loop.ts`).
  */
 export interface Mode {
   status(): ConsumerStatus

@@ -10,9 +10,9 @@ const planned = (joined: string[], left: string[], unreadableMembers: { memberId
   report({ plan: { joined, left, unreadableMembers } as unknown as GroupPlanReport })
 
 /** The warning, or null, for each of the reports, which arrive 100 ms apart. */
-function warningsFor(limits: StormLimits, reports: RebalanceReport[], isPlansOnly = false) {
+function warningsFor(limits: StormLimits, reports: RebalanceReport[], isKafkaJSLoop = false) {
   const watch = new StormWatch()
-  return reports.map((each, i) => watch.observe(each, i * 100, limits, isPlansOnly))
+  return reports.map((each, i) => watch.observe(each, i * 100, limits, isKafkaJSLoop))
 }
 
 const times = (count: number, each = report()) => Array<RebalanceReport>(count).fill(each)
@@ -51,18 +51,21 @@ test.each([
   ['one member has joined', planned(['x'], [])],
   ['many members have joined at once', planned(manyPods, [])],
 ])('does not blame the membership for a storm that goes on after %s', (_, change) => {
-  const causeWith = (isPlansOnly: boolean) =>
-    warningsFor({ rebalances: 50 }, [change, ...times(50, unchanged)], isPlansOnly)[50]?.cause
+  const causeWith = (isKafkaJSLoop: boolean) =>
+    warningsFor({ rebalances: 50 }, [change, ...times(50, unchanged)], isKafkaJSLoop)[50]?.cause
   expect(causeWith(true)).toMatch(/rethrows the error of an earlier commit or heartbeat.*a topic has grown/)
   expect(causeWith(false)).toMatch(/^not known/)
 })
 
-test.each([true, false])('blames the membership if each change takes two rebalances (plansOnly: %s)', isPlansOnly => {
-  const reports = Array.from({ length: 26 }, () => [planned(['x'], ['y']), unchanged]).flat()
-  expect(warningsFor({ rebalances: 50 }, reports, isPlansOnly)[50]?.cause).toMatch(
-    /membership keeps changing: 26 joined, 26 left/,
-  )
-})
+test.each([true, false])(
+  'blames the membership if each change takes two rebalances (keepKafkaJSLoop: %s)',
+  isKafkaJSLoop => {
+    const reports = Array.from({ length: 26 }, () => [planned(['x'], ['y']), unchanged]).flat()
+    expect(warningsFor({ rebalances: 50 }, reports, isKafkaJSLoop)[50]?.cause).toMatch(
+      /membership keeps changing: 26 joined, 26 left/,
+    )
+  },
+)
 
 test.each([
   ['keeps losing its membership', [...times(20, unfinished), ...times(9, lost)]],
@@ -70,6 +73,6 @@ test.each([
     'was the leader, and keeps restarting',
     [...times(8, unchanged), ...times(11, { ...unfinished, gained: { t: [1] } })],
   ],
-])('with plansOnly, a follower that %s blames no handler', (_, reports) => {
+])('with keepKafkaJSLoop, a follower that %s blames no handler', (_, reports) => {
   expect(warningsFor({ rebalances: 8, moves: 10 }, reports, true).at(-1)?.cause).toMatch(/^not known/)
 })

@@ -33,7 +33,7 @@ export class StormWatch {
   private silentUntil = Number.NEGATIVE_INFINITY
 
   /** Records a report. Returns the warning if a limit is exceeded, but at most once per `windowMs`. */
-  observe(report: RebalanceReport, now: number, limits: StormLimits = {}, isPlansOnly = false): LogLine | null {
+  observe(report: RebalanceReport, now: number, limits: StormLimits = {}, isKafkaJSLoop = false): LogLine | null {
     const { rebalances: maxRebalances = 50, moves: maxMoves = 10, windowMs = 600_000 } = limits
     this.seen = this.seen.filter(({ at }) => at > now - windowMs)
     const handOver = report.plan?.handOver
@@ -46,7 +46,7 @@ export class StormWatch {
     if (rebalances <= maxRebalances && !partition) return null
     this.silentUntil = now + windowMs
     // A partition that keeps moving points to the membership, whatever this member has seen of it.
-    const cause = this.cause(isPlansOnly, !partition && this.rulesOutMembership())
+    const cause = this.cause(isKafkaJSLoop, !partition && this.rulesOutMembership())
     const what = partition
       ? `${partition} was assigned or revoked ${moves} times`
       : `The group rebalanced ${rebalances} times`
@@ -76,10 +76,10 @@ export class StormWatch {
   }
 
   /** The likely cause of the frequent rebalances, as text for the log. Inferred from this member's own reports only. */
-  private cause(isPlansOnly: boolean, isMembershipRuledOut: boolean): string {
+  private cause(isKafkaJSLoop: boolean, isMembershipRuledOut: boolean): string {
     const sum = (of: (seen: RoundSummary) => number) => this.seen.reduce((total, seen) => total + of(seen), 0)
     const losses = sum(seen => Number(seen.lostMembership))
-    const limit = isPlansOnly
+    const limit = isKafkaJSLoop
       ? 'sessionTimeout or, in a rebalance, than rebalanceTimeout'
       : 'maxPollIntervalMs or, in an eager group, than rebalanceTimeout'
     if (losses * 3 >= this.seen.length)
@@ -93,7 +93,7 @@ export class StormWatch {
       )
     const unreadable = [...new Set(this.seen.flatMap(seen => seen.unreadable))]
     if (unreadable.length > 0) return `the metadata of ${unreadable.slice(0, 3).join(', ')} cannot be read`
-    if (isPlansOnly && isMembershipRuledOut)
+    if (isKafkaJSLoop && isMembershipRuledOut)
       return 'a handler rethrows the error of an earlier commit or heartbeat (catch and log that error), or a topic has grown'
     return 'not known to this member; the log of the leader says who joined and left'
   }

@@ -1,4 +1,4 @@
-// Prints the table in docs/maintainers/plans-only.md of what a cluster's maintenance costs with the plain assigner.
+// Prints the table in docs/maintainers/kafkajs-loop.md of what a cluster's maintenance costs with the plain assigner.
 // An optional argument names the folder of another build.
 import markdownTable from 'markdown-table'
 import { root } from '../support/root'
@@ -28,7 +28,7 @@ const restartBrokers: Maintenance = async ({ cluster }) => {
 
 const cases: [name: string, maintenance: Maintenance, loadMs?: number, runs?: number][] = [
   ['partitions move one by one', moveOneByOne],
-  ['all partitions move at once, with `plansOnly: true` and a load of 4 s', moveAtOnce, 4000],
+  ['all partitions move at once, with `keepKafkaJSLoop: true` and a load of 4 s', moveAtOnce, 4000],
   ["a follower's partition moves, and metadata are stale for 3 s", moveWithStaleMetadata],
   ['the topic grows', grow],
   // These waits vary widely between runs.
@@ -40,7 +40,7 @@ function startPod(sim: Testbed, loadMs: number) {
   const load = () => sleep(loadMs)
   const pod = sim.service({
     defaultLoop: true,
-    assignor: loadMs ? { plansOnly: true, onPartitionsAssigned: load } : {},
+    assignor: loadMs ? { keepKafkaJSLoop: true, onPartitionsAssigned: load } : {},
   })
   if (loadMs && !pod.assignor)
     pod.on('GROUP_JOIN', () => {

@@ -8,10 +8,10 @@ import { Testbed } from './differential/testbed'
 import { modulesOf } from './runner/execute'
 
 const assigners = {
-  kafkajs: { assigner: 'stock', plansOnly: false },
-  '`stickyAssignor({ plansOnly: true })`': { assigner: 'sticky', plansOnly: true },
-  '`cooperativeStickyAssignor()`': { assigner: 'cooperative', plansOnly: false },
-  '`stickyAssignor({ plansOnly: false })`': { assigner: 'sticky', plansOnly: false },
+  kafkajs: { assigner: 'stock', keepKafkaJSLoop: false },
+  '`stickyAssignor({ keepKafkaJSLoop: true })`': { assigner: 'sticky', keepKafkaJSLoop: true },
+  '`cooperativeStickyAssignor()`': { assigner: 'cooperative', keepKafkaJSLoop: false },
+  '`stickyAssignor({ keepKafkaJSLoop: false })`': { assigner: 'sticky', keepKafkaJSLoop: false },
 } as const
 type Column = (typeof assigners)[keyof typeof assigners]
 /** Pods that start within the initial delay of each other share the first round, so each delay has its own gaps. */
@@ -22,7 +22,7 @@ const brokers = [
 const loads = { none: [0], '0.2 s or 1 s': [200, 1000], '3 s': [3000] }
 
 async function measure(
-  { assigner, plansOnly }: Column,
+  { assigner, keepKafkaJSLoop }: Column,
   { initialDelay, gapsMs }: (typeof brokers)[number],
   loadsMs: number[],
 ) {
@@ -32,7 +32,7 @@ async function measure(
       for (const pods of [2, 8]) {
         const setup = { brokers: 3, partitions: 12, records: 10, initialDelay }
         const sim = new Testbed(setup, { seed: 1, assigner, modules: modulesOf(root) })
-        skipped.push(await sim.run(skippedByNewGroup(sim, { pods, apartMs, loadMs, plansOnly })))
+        skipped.push(await sim.run(skippedByNewGroup(sim, { pods, apartMs, loadMs, keepKafkaJSLoop })))
       }
   const groups = `${skipped.filter(count => count > 0).length} of ${skipped.length}`
   return sum(skipped) > 0 ? `${groups}, up to ${Math.max(...skipped)} records` : groups

@@ -74,7 +74,7 @@ export class ReportedGroup {
       memberId: own,
       leaderId,
       isCooperative: this.strategy === 'cooperative-sticky',
-      isPlansOnly: false,
+      isKafkaJSLoop: false,
       durationMs: 12,
       joinMs: 7,
       callbackMs: { revoke: 0, assign: 0 },

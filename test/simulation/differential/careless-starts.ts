@@ -21,7 +21,7 @@ export interface Start {
   /** The first call of the `brokers` function or of the token provider throws, or the first address is dead. */
   failsFirst?: 'brokers' | 'token' | 'address' | undefined
   /** Why kafkajs runs its own loop, if it does. */
-  fallback?: 'plansOnly' | 'custom-assigner' | undefined
+  fallback?: 'keepKafkaJSLoop' | 'custom-assigner' | undefined
   /**
    * Whether a call may reject if the last step disconnects while that call runs. Stock may finish such a call by
    * connecting again, which keeps its process from exiting.
@@ -55,7 +55,7 @@ export function randomStart(seed: number): Scripts[string] {
     brokers: random.pick([undefined, undefined, 'sync', 'async', 'slow']),
     sasl: random.pick([undefined, undefined, 'plain', 'oauthbearer']),
     failsFirst: random.pick([undefined, undefined, 'brokers', 'token', 'address']),
-    fallback: random.pick([undefined, undefined, undefined, 'plansOnly', 'custom-assigner']),
+    fallback: random.pick([undefined, undefined, undefined, 'keepKafkaJSLoop', 'custom-assigner']),
     mayAbort: true,
   }
   // If kafkajs' own loop crashes between two calls of run(), its restart adds a second loop, which the checker rejects.
@@ -92,7 +92,7 @@ export async function playStart(sim: Testbed, start: Start, expected: { [Name in
   const service = sim.service({
     ...quick,
     client: clientOf(sim, start),
-    plansOnly: start.fallback === 'plansOnly',
+    keepKafkaJSLoop: start.fallback === 'keepKafkaJSLoop',
     alsoLists: start.fallback === 'custom-assigner' ? ['foreign'] : [],
   })
   const { consumer } = service

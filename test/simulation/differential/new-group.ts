@@ -10,7 +10,7 @@ export interface NewGroup {
   loadMs: number
   fromBeginning?: boolean
   /** The assignor's option of that name. */
-  plansOnly?: boolean
+  keepKafkaJSLoop?: boolean
 }
 
 /**
@@ -34,9 +34,12 @@ export async function skippedByNewGroup(sim: Testbed, group: NewGroup): Promise<
 }
 
 /** The package loads in `onPartitionsAssigned`. Stock loads in a GROUP_JOIN listener, for which its handler waits. */
-function startPod(sim: Testbed, { loadMs, fromBeginning = false, plansOnly = false }: NewGroup) {
+function startPod(sim: Testbed, { loadMs, fromBeginning = false, keepKafkaJSLoop = false }: NewGroup) {
   const load = loadMs > 0 ? () => sleep(loadMs) : undefined
-  const service = sim.service({ fromBeginning, assignor: { plansOnly, onPartitionsAssigned: load } }, rebalanceEvents)
+  const service = sim.service(
+    { fromBeginning, assignor: { keepKafkaJSLoop, onPartitionsAssigned: load } },
+    rebalanceEvents,
+  )
   let loaded = Promise.resolve()
   if (load && !service.assignor) service.on('GROUP_JOIN', () => (loaded = load()))
   return service.start({ eachMessage: () => loaded.then(() => sleep(2)) })

@@ -202,7 +202,7 @@ export class Testbed extends Simulation {
   service(options?: ServiceOptions, without?: readonly ConsumerEvent[]): Service {
     const service = new Service(this, this.services.length, [this.assigner], options)
     service.recordEvents(without)
-    if (this.assigner === 'stock' || options?.plansOnly) this.recorder.mayLeaveUncommitted.add(service.name)
+    if (this.assigner === 'stock' || options?.keepKafkaJSLoop) this.recorder.mayLeaveUncommitted.add(service.name)
     this.services.push(service)
     return service
   }

@@ -33,7 +33,7 @@ function createAssignor(config: MemberConfig, state?: State) {
   // The package is required inside this function, so that a member that runs stock kafkajs never loads it.
   const assignors: typeof import('../../../src') = require('kafkajs-sticky-assignor')
   const all = { ...options }
-  if (assigner !== 'cooperative-sticky' && !defaultLoop) all.plansOnly ??= false
+  if (assigner !== 'cooperative-sticky' && !defaultLoop) all.keepKafkaJSLoop ??= false
   if (state && !withoutWarmUp) all.onWarmUp = ({ partitions }) => state.load(partitions)
   if (store) all.onPartitionsAssigned = () => readFile(store)
   for (const callback of observe) all[callback] = ({ partitions }) => void report('callback', { callback, partitions })

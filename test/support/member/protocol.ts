@@ -14,7 +14,7 @@ export interface MemberConfig {
   assigner: AssignerName
   /** The assignor's options, as far as JSON can carry them. */
   options?: AssignorOptions
-  /** Leaves `plansOnly` of an eager assignor at its default. Otherwise the member asks for the package's loop. */
+  /** Leaves `keepKafkaJSLoop` of an eager assignor at its default. Otherwise the member asks for the package's loop. */
   defaultLoop?: boolean
   /** The callback options whose calls the member reports. */
   observe?: ('onPartitionsRevoked' | 'onPartitionsLost')[]

@@ -116,7 +116,7 @@ export default {
     below(2.5 * backlogMs),
   ),
   'advice: after new partitions, roundRobinAssignor spreads the backlog': laggingGroup(
-    [addSixPartitions, addTwoPods, deployRoundRobin({ plansOnly: false })],
+    [addSixPartitions, addTwoPods, deployRoundRobin({ keepKafkaJSLoop: false })],
     atMost(1.05),
   ),
   "advice: after new partitions, a bare roundRobinAssignor spreads a plain assigner's backlog": laggingGroup(

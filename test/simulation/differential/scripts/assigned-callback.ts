@@ -7,7 +7,7 @@ import type { Testbed } from '../testbed'
 
 const storeIsAway = () => fail('the database is away')
 
-function scriptsFor(plansOnly: boolean): Scripts {
+function scriptsFor(keepKafkaJSLoop: boolean): Scripts {
   /** Offsets are kept in a store, which says 100 of 200. `fault` hits its first read. */
   const ownOffsets =
     (fault: () => unknown, retries: number): Script =>
@@ -19,7 +19,7 @@ function scriptsFor(plansOnly: boolean): Scripts {
         if (reads++ === 0) await fault()
         service.consumer.seek(at(stored))
       }
-      const assignor = { serviceKeepsUncommittedRecords: true, onPartitionsAssigned, plansOnly }
+      const assignor = { serviceKeepsUncommittedRecords: true, onPartitionsAssigned, keepKafkaJSLoop }
       const service: Service = sim.service({ fromBeginning: false, assignor })
       await service.start({ autoCommit: false, eachMessage: ({ message }) => (stored = Number(message.offset) + 1) })
       // A record that is handled too early would move the stored offset past the pending ones.
@@ -41,7 +41,7 @@ function scriptsFor(plansOnly: boolean): Scripts {
     return sim.service({
       ...quick,
       ...options,
-      plansOnly,
+      keepKafkaJSLoop,
       assignor: { onPartitionsAssigned, onPartitionsRevoked() {} },
     })
   }
@@ -174,7 +174,7 @@ function scriptsFor(plansOnly: boolean): Scripts {
         await sleep(5000)
         sim.check('reason', service.status!.reason, 'stopped')
         // kafkajs' own loop applies a seek only when it fetches.
-        sim.expect({ unhandled: plansOnly ? 0 : 3, committed: [5, 5], crashes: 0 })
+        sim.expect({ unhandled: keepKafkaJSLoop ? 0 : 3, committed: [5, 5], crashes: 0 })
       },
 
     'still runs when a partition is revoked and given back is followed by a new call': async testbed => {
@@ -205,8 +205,8 @@ function scriptsFor(plansOnly: boolean): Scripts {
 }
 
 export default Object.fromEntries(
-  (['cooperative', 'sticky', 'plansOnly'] as const).flatMap(kind =>
-    Object.entries(scriptsFor(kind === 'plansOnly')).map(([name, script]) => [
+  (['cooperative', 'sticky', 'keepKafkaJSLoop'] as const).flatMap(kind =>
+    Object.entries(scriptsFor(kind === 'keepKafkaJSLoop')).map(([name, script]) => [
       `an onPartitionsAssigned that ${name} (${kind})`,
       withoutStock(testbed => script(setup => testbed({ ...setup, ...(kind === 'sticky' && { assigner: kind }) }))),
     ]),

@@ -84,7 +84,7 @@ const isRefused =
     sim.check('first line', [first?.label, first?.event], ['ERROR', 'protocol-refused'])
     sim.check('says where to list the assigner', /after this package's assignor/.test(first!.message), true)
     // A bare eager assignor refuses a later cooperative assignor.
-    sim.check('names plansOnly', /plansOnly: true/.test(first!.message), ours === 'sticky')
+    sim.check('names keepKafkaJSLoop', /keepKafkaJSLoop: true/.test(first!.message), ours === 'sticky')
   }
 
 const warns =
@@ -98,7 +98,7 @@ const warns =
     const citing = (pattern: RegExp) => warnings.filter(({ message }) => pattern.test(message)).length
     const ofCustom = list.includes('foreign') ? expected.length : 0
     sim.check('pointers to the guide', [citing(/migrating/), citing(/package's repository/)], [ofCustom, ofCustom])
-    sim.check('suggestions of plansOnly', citing(/plansOnly/), 0)
+    sim.check('suggestions of keepKafkaJSLoop', citing(/keepKafkaJSLoop/), 0)
   }
 
 const scripts: Scripts = {

@@ -7,7 +7,7 @@ import { withoutListeners } from '../stores'
 const seeks =
   (from: 'callback' | 'listener', options: ServiceOptions, lost: Expected): Script =>
   async testbed => {
-    const breaks = options.assignor?.plansOnly ? { seekIgnored: "kafkajs' lookup overwrites the seek" } : {}
+    const breaks = options.assignor?.keepKafkaJSLoop ? { seekIgnored: "kafkajs' lookup overwrites the seek" } : {}
     const sim = testbed({ partitions: 12, records: 100, brokers: 3, initialDelay: 3000, assigner: 'sticky', breaks })
     for (const _ of range(2)) {
       async function seek(partitions: readonly number[] = []) {
@@ -28,13 +28,13 @@ const seeks =
 
 export default {
   "callback seeks: kafkajs' loop can overwrite the seeks of onPartitionsAssigned": withoutStock(
-    seeks('callback', { assignor: { plansOnly: true } }, some),
+    seeks('callback', { assignor: { keepKafkaJSLoop: true } }, some),
   ),
   'callback seeks: with fromBeginning, an overwritten seek loses nothing': withoutStock(
-    seeks('callback', { assignor: { plansOnly: true }, fromBeginning: true }, 0),
+    seeks('callback', { assignor: { keepKafkaJSLoop: true }, fromBeginning: true }, 0),
   ),
   "callback seeks: the package's loop keeps the seeks of onPartitionsAssigned": withoutStock(
-    seeks('callback', { assignor: { plansOnly: false } }, 0),
+    seeks('callback', { assignor: { keepKafkaJSLoop: false } }, 0),
   ),
   'callback seeks: a bare stickyAssignor() keeps the seeks of a GROUP_JOIN listener, as stock does': seeks(
     'listener',

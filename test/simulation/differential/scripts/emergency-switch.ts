@@ -12,13 +12,13 @@ const cluster: Setup = { brokers: 3, breaks: { twoOwners: oldAssignment, seekIgn
 /** How many ms the calls of an example's database take. */
 const durations: Record<string, number> = { readFile: 500, loadOffsets: 500, appendFile: 30, saveOnce: 30 }
 
-function podsOf(sim: Testbed, file: string, plansOnly = true) {
+function podsOf(sim: Testbed, file: string, keepKafkaJSLoop = true) {
   const calls: string[] = []
   function before(_process: string, call: string) {
     calls.push(call)
     return call in durations && sleep(durations[call]!)
   }
-  const world: World = { sim, files: new Map(), output: new Set(), plansOnly, before }
+  const world: World = { sim, files: new Map(), output: new Set(), keepKafkaJSLoop, before }
   return {
     calls,
     // After awaiting a start, a script would run in that pod's process, and freeze with it.
@@ -121,13 +121,13 @@ const loadsOnceAfterRevocation: Script = async testbed => {
  * delivers order 1, and kafkajs goes on from there. docs/recipes.md admits that limit.
  */
 const joins =
-  (plansOnly: boolean, paid: string[]): Script =>
+  (keepKafkaJSLoop: boolean, paid: string[]): Script =>
   async testbed => {
     const sim = testbed({ brokers: 3 })
     sim.createTopic('payments', 1)
     const payments = sim.cluster.partition('payments', 0)!
     separate(sim, payments, sim.partition())
-    const pods = podsOf(sim, 'join.js', plansOnly)
+    const pods = podsOf(sim, 'join.js', keepKafkaJSLoop)
     pods.start()
     await sleep(20_000)
     sim.send()
@@ -143,7 +143,7 @@ const joins =
       pods.lines(),
       paid.map(order => `order ${order} is paid`),
     )
-    sim.expect({ committed: [2, -1, 2, -1], joinsInFetches: plansOnly ? 1 : 0 })
+    sim.expect({ committed: [2, -1, 2, -1], joinsInFetches: keepKafkaJSLoop ? 1 : 0 })
   }
 
 const joinExitsAfterRemoval: Script = async testbed => {

@@ -119,16 +119,19 @@ export default {
     onWarmUp: () => sleep(500),
   }),
 
-  'with plansOnly, the evenTopics of the leader decides on a topic that a deploy adds': leaderDecides(true, [2, 2]),
-  'with plansOnly, a leader without evenTopics leaves a topic that a deploy adds': leaderDecides(false, [0, 4]),
+  'with keepKafkaJSLoop, the evenTopics of the leader decides on a topic that a deploy adds': leaderDecides(
+    true,
+    [2, 2],
+  ),
+  'with keepKafkaJSLoop, a leader without evenTopics leaves a topic that a deploy adds': leaderDecides(false, [0, 4]),
 } satisfies Scripts
 
 function leaderDecides(evenTopics: boolean, shares: number[]) {
   return withoutStock(async testbed => {
     const sim = testbed({ partitions: 4 })
-    const follower = await sim.start({}, { assignor: { plansOnly: true, evenTopics: !evenTopics } })
+    const follower = await sim.start({}, { assignor: { keepKafkaJSLoop: true, evenTopics: !evenTopics } })
     sim.createTopic('added', 4)
-    await sim.start({}, { assignor: { plansOnly: true, evenTopics } })
+    await sim.start({}, { assignor: { keepKafkaJSLoop: true, evenTopics } })
     // The other member becomes the leader, and this one returns with its claims before the next round.
     await follower.consumer.stop()
     await follower.start()

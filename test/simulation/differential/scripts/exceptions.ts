@@ -56,7 +56,7 @@ const loggerKeepsThrowing: Script = async testbed => {
   await sim.start({}, quick)
   await sim.outage(2000)
   await sleep(10_000)
-  // The debug lines of kafkajs' fetch manager at a start cannot be guarded (docs/maintainers/plans-only.md).
+  // The debug lines of kafkajs' fetch manager at a start cannot be guarded (docs/maintainers/kafkajs-loop.md).
   service.kafka.logger().setLogLevel(logLevel.INFO)
   sim.fill(10)
   await sleep(20_000)
@@ -149,7 +149,7 @@ const bugInEachStop: Script = async testbed => {
 const bugInCrashOfKafkaJS = (method: string) =>
   withoutStock(async testbed => {
     const sim = testbed()
-    const service = await sim.start({}, { ...quick, plansOnly: true, retry: { retries: 0 } })
+    const service = await sim.start({}, { ...quick, keepKafkaJSLoop: true, retry: { retries: 0 } })
     const hasThrown = plantException(sim, method)
     // After UNKNOWN_MEMBER_ID and a failed JoinGroup, kafkajs crashes without a LeaveGroup.
     Object.assign(sim.cluster.refusals, { heartbeat: 25, join: 14 })
@@ -178,6 +178,8 @@ export default {
   'exception: a bug in the health check is a CRASH': bugIn('Progress.obstacleOf'),
   'exception: a bug in a stop is logged, and the member leaves': withoutStock(bugInStop),
   'exception: a lasting bug in a stop is logged once for each stop': withoutStock(bugInEachStop),
-  'exception: with plansOnly, a bug in the disconnect of a crash is logged': bugInCrashOfKafkaJS('Reporter.ended'),
-  'exception: with plansOnly, a bug at the CRASH event is logged': bugInCrashOfKafkaJS('CallbackCrashes.delayRestart'),
+  'exception: with keepKafkaJSLoop, a bug in the disconnect of a crash is logged':
+    bugInCrashOfKafkaJS('Reporter.ended'),
+  'exception: with keepKafkaJSLoop, a bug at the CRASH event is logged':
+    bugInCrashOfKafkaJS('CallbackCrashes.delayRestart'),
 } satisfies Scripts

@@ -115,7 +115,7 @@ export default {
 
   'handOver() during run() is not complete if kafkajs runs its own loop': withoutStock(async testbed => {
     const sim = testbed({ latency: 10 })
-    const service = sim.service({ plansOnly: true })
+    const service = sim.service({ keepKafkaJSLoop: true })
     await service.subscribe()
     const running = service.run()
     sim.check('outcome', (await service.assignor!.handOver()).outcome, 'eager')

@@ -1,4 +1,4 @@
-// The plain assigner with a service that commits in the background (docs/maintainers/plans-only.md).
+// The plain assigner with a service that commits in the background (docs/maintainers/kafkajs-loop.md).
 import type { RunOptions, Service } from '../../driver/service'
 import { range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'

@@ -138,10 +138,10 @@ const hangAndNewRun: Script = async testbed => {
   sim.check('healthy', isHealthy(pod.service), true)
 }
 
-/** Under plansOnly too, a call may take as long as the session, if that is longer than five minutes. */
+/** Under keepKafkaJSLoop too, a call may take as long as the session, if that is longer than five minutes. */
 const longLoadInALongSession: Script = async testbed => {
   const sim = testbed({ records: 1 })
-  const { service, start } = stateful(sim, () => sleep(480_000), { plansOnly: true, sessionTimeout: 600_000 })
+  const { service, start } = stateful(sim, () => sleep(480_000), { keepKafkaJSLoop: true, sessionTimeout: 600_000 })
   await start()
   await sleep(470_000)
   sim.check('healthy', isHealthy(service), true)
@@ -152,7 +152,7 @@ const longLoadInALongSession: Script = async testbed => {
 const hangAndNewRunOfKafkaJS: Script = async testbed => {
   const sim = testbed({ partitions: 2, records: 5 })
   let loads = 0
-  const pod = stateful(sim, () => loads++ === 0 && forever(), { plansOnly: true })
+  const pod = stateful(sim, () => loads++ === 0 && forever(), { keepKafkaJSLoop: true })
   await pod.start()
   await sleep(360_000)
   await pod.service.consumer.stop()
@@ -318,10 +318,10 @@ export default {
   'the store is away for 3 s while a pod stops': storeOutage(3000),
   'the store is away for 3 s, and restartOnFailure says no': storeOutage(3000, noRestart),
   'the store is away for 3 s in an eager group': storeOutage(3000, {}, { assigner: 'sticky' }),
-  'the store is away for 3 s under plansOnly': storeOutage(3000, { plansOnly: true }),
-  'the store is away for 3 s under plansOnly, with three brokers': storeOutage(
+  'the store is away for 3 s under keepKafkaJSLoop': storeOutage(3000, { keepKafkaJSLoop: true }),
+  'the store is away for 3 s under keepKafkaJSLoop, with three brokers': storeOutage(
     3000,
-    { plansOnly: true },
+    { keepKafkaJSLoop: true },
     { brokers: 3 },
   ),
   'one partition cannot be loaded': oneBadPartition(1, 5),
@@ -336,12 +336,12 @@ export default {
 
   'a load hangs beyond maxPollIntervalMs': hangWithLimit(60_000),
   'a load hangs, and there is no maxPollIntervalMs': withoutStock(hangWithoutLimit()),
-  'a load hangs under plansOnly': withoutStock(hangWithoutLimit({ plansOnly: true })),
+  'a load hangs under keepKafkaJSLoop': withoutStock(hangWithoutLimit({ keepKafkaJSLoop: true })),
   'a load hangs, and the consumer is run again': withoutStock(hangAndNewRun),
-  'a load hangs under plansOnly, and the consumer is run again': withoutStock(hangAndNewRunOfKafkaJS),
+  'a load hangs under keepKafkaJSLoop, and the consumer is run again': withoutStock(hangAndNewRunOfKafkaJS),
   'a load hangs, and the HEARTBEAT events end': heartbeatEvents,
   'a load takes eight minutes': withoutStock(longLoad),
-  'a load takes eight minutes under plansOnly, in a session of ten': withoutStock(longLoadInALongSession),
+  'a load takes eight minutes under keepKafkaJSLoop, in a session of ten': withoutStock(longLoadInALongSession),
   'records arrive during the first load': recordsDuringTheLoad(() => () => sleep(3000)),
   'records arrive while the first load is retried': recordsDuringTheLoad(() => throwsFor(3000), { latency: 10 }),
   'records arrive during the first load, and the partition moves': withoutStock(movesDuringTheLoad),

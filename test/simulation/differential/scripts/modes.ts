@@ -18,9 +18,9 @@ const withCluster = (change: <Cluster extends object>(cluster: Cluster) => Clust
 const modes: Record<string, Mode> = {
   "the package's loop": { options: {} },
   "the package's loop beside roundRobin": { options: { alsoLists: ['stock'] } },
-  plansOnly: { options: { assignor: { plansOnly: true } } },
-  'plansOnly beside roundRobin': { options: { assignor: { plansOnly: true }, alsoLists: ['stock'] } },
-  'plansOnly by the environment': { options: { plansOnly: true }, warns: 'environment' },
+  keepKafkaJSLoop: { options: { assignor: { keepKafkaJSLoop: true } } },
+  'keepKafkaJSLoop beside roundRobin': { options: { assignor: { keepKafkaJSLoop: true }, alsoLists: ['stock'] } },
+  'keepKafkaJSLoop by the environment': { options: { keepKafkaJSLoop: true }, warns: 'environment' },
   'fallback for a custom assigner': { options: { alsoLists: ['foreign'] }, warns: 'custom-assigner' },
   'fallback for a missing internal': {
     options: withCluster(cluster => Object.assign(cluster, { rootLogger: undefined })),
@@ -50,7 +50,7 @@ async function movedBy(sim: Testbed, change: () => Promise<unknown>): Promise<nu
 }
 
 function promisesIn({ options, warns }: Mode): Record<string, Script> {
-  const isOwnLoop = !warns && !options.assignor?.plansOnly
+  const isOwnLoop = !warns && !options.assignor?.keepKafkaJSLoop
 
   /** A service in this mode, which notes its callbacks and reports. */
   function create(sim: Testbed, more: AssignorOptions = {}) {
@@ -300,12 +300,12 @@ const scripts: Scripts = {
   'with a custom second assigner, a member revokes everything': revokesBeside('foreign', 4),
 
   // The package's loop sends heartbeats during a batch, so this cannot happen there.
-  'with plansOnly, a member that learns of its removal from a commit loses its partitions': withoutStock(
+  'with keepKafkaJSLoop, a member that learns of its removal from a commit loses its partitions': withoutStock(
     async testbed => {
       const sim = testbed({ partitions: 1, records: 1 })
       const told: string[] = []
       const assignor = {
-        plansOnly: true,
+        keepKafkaJSLoop: true,
         onPartitionsRevoked: () => void told.push('revoked'),
         onPartitionsLost: () => void told.push('lost'),
       }

@@ -62,12 +62,12 @@ const electionWhileRefused: Script = async testbed => {
   sim.check('longestWait', sim.longestWait(), atMost(1, 5000))
 }
 
-/** Under plansOnly a third member joins, after `disturb` has hit the leader's new connections. */
-const plansOnlyRound =
+/** Under keepKafkaJSLoop a third member joins, after `disturb` has hit the leader's new connections. */
+const kafkajsLoopRound =
   (disturb: (sim: Testbed, leader: Service) => unknown): Script =>
   async testbed => {
     const sim = testbed({ partitions: 6 })
-    const options = { assignor: { plansOnly: true }, maxWaitTimeInMs: 500 }
+    const options = { assignor: { keepKafkaJSLoop: true }, maxWaitTimeInMs: 500 }
     const leader = await sim.start({}, { ...options, client: { sasl } })
     await sim.start({}, options)
     await sleep(10_000)
@@ -104,15 +104,15 @@ export default {
   'records do not wait after an election while connections are refused': electionWhileRefused,
   'records do not wait after a leader stops': brokerStopsWhileRefused(2, 0),
   'records do not wait after the coordinator stops while connections are refused': brokerStopsWhileRefused(1),
-  'a round under plansOnly': plansOnlyRound(() => {}),
-  'a round under plansOnly while connections are refused': plansOnlyRound((sim, { name }) =>
+  'a round under keepKafkaJSLoop': kafkajsLoopRound(() => {}),
+  'a round under keepKafkaJSLoop while connections are refused': kafkajsLoopRound((sim, { name }) =>
     sim.network.refusals.set(name, sim.now + 120_000),
   ),
-  'a round under plansOnly while authentication fails for 5 s': plansOnlyRound(sim => {
+  'a round under keepKafkaJSLoop while authentication fails for 5 s': kafkajsLoopRound(sim => {
     sim.cluster.refusals.authentication = errors.saslAuthenticationFailed
     setTimeout(() => (sim.cluster.refusals.authentication = 0), 5000)
   }),
-  'a round under plansOnly with slow authentication': plansOnlyRound((sim, leader) => {
+  'a round under keepKafkaJSLoop with slow authentication': kafkajsLoopRound((sim, leader) => {
     leader.onRequest = (api, link) => api === 'SaslAuthenticate' && sim.delayResponse(link, 2200)
   }),
   'a member whose authentication is throttled backs off': withoutStock(throttledAuthentication),

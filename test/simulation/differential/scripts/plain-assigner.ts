@@ -42,7 +42,7 @@ const buffersInFailedRound = (discards: boolean, lost: Expected) =>
     const { sim, database } = withDatabase(testbed, { assigner: 'sticky' })
     const buffer: Row[] = []
     const onPartitionsAssigned = () => discards && buffer.splice(0)
-    const pod = sim.service({ assignor: { plansOnly: true, onPartitionsAssigned } })
+    const pod = sim.service({ assignor: { keepKafkaJSLoop: true, onPartitionsAssigned } })
     setInterval(() => {
       const rows = buffer.splice(0)
       database.write(...rows)
@@ -58,12 +58,12 @@ const buffersInFailedRound = (discards: boolean, lost: Expected) =>
   })
 
 /** `onPartitionsRevoked` commits the handled records at `disconnect()`. */
-const commitsAtStop = (plansOnly: boolean, committed: number) =>
+const commitsAtStop = (keepKafkaJSLoop: boolean, committed: number) =>
   withoutStock(async testbed => {
     const sim = testbed({ assigner: 'sticky', records: 5 })
     let commit = 'was not tried'
     const onPartitionsRevoked = async () => (commit = await outcome(pod.consumer.commitOffsets([at(5)])))
-    const pod = sim.service({ assignor: { plansOnly, onPartitionsRevoked } })
+    const pod = sim.service({ assignor: { keepKafkaJSLoop, onPartitionsRevoked } })
     await pod.start({ autoCommit: false })
     await sleep(1000).then(pod.consumer.disconnect)
     sim.check('the commit', commit, 'resolves')

@@ -1,5 +1,5 @@
 // The plain assigner, with default options, while partitions move to other brokers and topics grow. Stock kafkajs joins
-// from within a fetch in both cases, and the plain assigner only in the second (docs/maintainers/plans-only.md).
+// from within a fetch in both cases, and the plain assigner only in the second (docs/maintainers/kafkajs-loop.md).
 import type { AssignorOptions, RebalanceReport } from '../../../../src'
 import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
@@ -103,7 +103,7 @@ const loadsState: Script = async testbed => {
     let isLoaded = false
     const onPartitionsRevoked = () => void (isLoaded = false)
     const onPartitionsAssigned = () => sleep(1000).then(() => (isLoaded = true))
-    const pod = sim.service(plainWith({ plansOnly: true, onPartitionsRevoked, onPartitionsAssigned }))
+    const pod = sim.service(plainWith({ keepKafkaJSLoop: true, onPartitionsRevoked, onPartitionsAssigned }))
     void pod.start({ eachMessage: each => isLoaded && stored.add(`${each.partition},${each.message.offset}`) })
   }
   await expectNoCost(sim, stored)
@@ -115,7 +115,7 @@ const dropsBuffer: Script = async testbed => {
   const stored = new Set<string>()
   for (const _ of range(4)) {
     const buffer: [number, number][] = []
-    const pod = sim.service(plainWith({ plansOnly: true, onPartitionsAssigned: () => void buffer.splice(0) }))
+    const pod = sim.service(plainWith({ keepKafkaJSLoop: true, onPartitionsAssigned: () => void buffer.splice(0) }))
     setInterval(() => {
       const offsets = [...new Map(buffer)].map(([id, offset]) => at(offset + 1, id))
       for (const each of buffer.splice(0)) stored.add(each.join())
@@ -272,7 +272,7 @@ const reportsOnlyRebalances: Script = async testbed => {
   const [calls, measured, reports]: [string[], string[], RebalanceReport[]] = [[], [], []]
   const measure = (name: string) => () => void measured.push(name)
   const assignor: AssignorOptions = {
-    plansOnly: true,
+    keepKafkaJSLoop: true,
     onPartitionsAssigned: () => sleep(2000).then(() => calls.push('assigned')),
     onPartitionsRevoked: () => sleep(200).then(() => calls.push('revoked')),
     onPartitionsLost: () => calls.push('lost'),
@@ -352,7 +352,7 @@ const scripts: Scripts = {
   '12 pods that have started together rebalance as rarely as with stock if the topic grows': costsAsWithStock(12, grow),
   'nobody joins when partitions move': nobodyJoins(plain),
   'nobody joins when partitions move on Kafka 2.4': nobodyJoins(plain, errors.replicaNotAvailable),
-  'nobody joins when partitions move under the emergency switch': nobodyJoins({ plansOnly: true }),
+  'nobody joins when partitions move under the emergency switch': nobodyJoins({ keepKafkaJSLoop: true }),
   'nobody joins when partitions move in a fallback': nobodyJoins({ alsoLists: ['foreign'] }),
   'a service that ignores records while its state loads loses none': withoutStock(loadsState),
   'a service that drops its buffer when it gets partitions loses no record': withoutStock(dropsBuffer),

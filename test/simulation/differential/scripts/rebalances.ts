@@ -172,14 +172,15 @@ export default {
     sim.expect({ unhandled: 0 })
   },
 
-  'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY can be set and removed again in rolling deploys': async testbed => {
+  'KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP can be set and removed again in rolling deploys': async testbed => {
     const sim = testbed({ partitions: 6 })
-    const start = (plansOnly: boolean) => sim.start({ eachMessage: () => sleep(100) }, { ...quick, plansOnly })
+    const start = (keepKafkaJSLoop: boolean) =>
+      sim.start({ eachMessage: () => sleep(100) }, { ...quick, keepKafkaJSLoop })
     const running = [await start(false), await start(false), await start(false)]
     const end = sim.stream(250)
     const shares = new Set()
-    for (const plansOnly of [true, true, true, false, false, false]) {
-      running.push(await start(plansOnly))
+    for (const keepKafkaJSLoop of [true, true, true, false, false, false]) {
+      running.push(await start(keepKafkaJSLoop))
       await sleep(2000)
       await running.shift()!.consumer.disconnect()
       await sleep(3000)

@@ -296,11 +296,11 @@ export default {
     },
   ),
 
-  'under plansOnly an outage causes CRASH events, and the gauge of stalls has no series': withoutStock(
+  'under keepKafkaJSLoop an outage causes CRASH events, and the gauge of stalls has no series': withoutStock(
     async testbed => {
       const sim = testbed()
       const { create, scrape } = sharingAGauge(sim)
-      await create({ plansOnly: true }).start()
+      await create({ keepKafkaJSLoop: true }).start()
       await sim.outage(100_000)
       sim.check('has crashed, and series', [sim.crashes > 0, await scrape()], [true, []])
     },

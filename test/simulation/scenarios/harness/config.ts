@@ -103,7 +103,7 @@ export interface PodSpec {
   who: number
   topics?: string[]
   assigners?: Assigner[]
-  plansOnly?: boolean
+  keepKafkaJSLoop?: boolean
   rack?: string
   version?: string
   /** Whether its handler throws at every record. */

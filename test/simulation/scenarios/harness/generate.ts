@@ -15,7 +15,7 @@ export const features = [
   'crashes',
   'seeks',
   'truncations',
-  'plans-only',
+  'keep-kafkajs-loop',
   'lockout',
   'starts',
 ] as const
@@ -50,14 +50,14 @@ const scenarioKinds: Omit<RandomOptions, 'faults'>[] = [
   ...(['sticky', 'range', 'roundrobin', 'mixed', 'changeover'] as const).map(assigner => ({ assigner })),
   { assigner: 'sticky', statics: true },
   ...[
-    ...[{}, {}, {}, {}, {}, { units: true }, { seeks: true }, { truncations: true }, { 'plans-only': true }],
+    ...[{}, {}, {}, {}, {}, { units: true }, { seeks: true }, { truncations: true }, { 'keep-kafkajs-loop': true }],
     ...[{ statics: true }, { statics: true }, { crashes: true }, { crashes: true }, { lockout: true }],
     ...[{ deploy: true }, { deploy: true, units: true }, { deploy: true, crashes: true }],
   ].map(flags => ({ assigner: 'cooperative' as const, ...flags })),
 ]
 
 const hasStockLoop = (kind: Omit<RandomOptions, 'faults'>) =>
-  kind['plans-only'] || ['stock', 'mixed', 'changeover'].includes(kind.assigner)
+  kind['keep-kafkajs-loop'] || ['stock', 'mixed', 'changeover'].includes(kind.assigner)
 
 /** A scenario of the kind that the seed selects. */
 export function anyScenario(seed: number, ms = seed % 4 ? 8000 : 30_000): Scenario {
@@ -76,7 +76,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   config.level = faults === 'all' ? 'safety' : 'strict'
   const steps = options.lockout ? lockoutSteps(random, config) : mixedSteps(random, config, options)
   if (options.starts) chooseStarts(createRandom(mix(seed, 10)), config, steps)
-  if (options['plans-only'] && faults === 'all' && !options.lockout) addMaintenance(random, config, steps)
+  if (options['keep-kafkajs-loop'] && faults === 'all' && !options.lockout) addMaintenance(random, config, steps)
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart').sort((a, b) => a.at - b.at)
   // Ten minutes cost as much as several other runs, so few have them.
   if (faults === 'all' && random.chance(options.lockout ? 0.3 : 0.03)) addQuietTime(inTime, config)
@@ -149,7 +149,7 @@ function addQuietTime(steps: Step[], config: Config) {
 /** A settled group gets no new connections any more. Then members come and go, and roles move, but no connection breaks. */
 function lockoutSteps(random: Random, config: Config): Step[] {
   const by = random.pick(['password', 'limit'] as const)
-  const plansOnly = random.chance(0.2)
+  const keepKafkaJSLoop = random.chance(0.2)
   Object.assign(config, {
     sasl: by === 'password',
     saslLifetime: 0,
@@ -158,10 +158,10 @@ function lockoutSteps(random: Random, config: Config): Step[] {
     rebalanceTimeout: 60_000,
   })
   // kafkajs opens its two connections to a broker when it first needs them. It has both only to its coordinator.
-  if (plansOnly) Object.assign(config, { brokers: 1, autoResolve: false })
+  if (keepKafkaJSLoop) Object.assign(config, { brokers: 1, autoResolve: false })
   const steps: Step[] = []
   let [count, coordinator] = [0, 1]
-  const start = (at: number) => steps.push({ at, do: 'start', who: count++, plansOnly })
+  const start = (at: number) => steps.push({ at, do: 'start', who: count++, keepKafkaJSLoop })
   for (let i = random.int(1, 3); i > 0; i--) start(random.int(0, 200))
   const lockedAt = Math.round(settledAt(config))
   steps.push({ at: lockedAt, do: 'lockOut', by })
@@ -180,7 +180,17 @@ function lockoutSteps(random: Random, config: Config): Step[] {
 
 /** Draws the steps of any other kind of scenario, and sets what they need in `config`. */
 function mixedSteps(random: Random, config: Config, options: RandomOptions): Step[] {
-  const { assigner, faults, statics, deploy, units, crashes, seeks, truncations, 'plans-only': plansOnly } = options
+  const {
+    assigner,
+    faults,
+    statics,
+    deploy,
+    units,
+    crashes,
+    seeks,
+    truncations,
+    'keep-kafkajs-loop': keepKafkaJSLoop,
+  } = options
   // A release that outlasts the rebalance timeout is a fault.
   if (faults !== 'all') config.rebalanceTimeout = 60_000
   if (units) {
@@ -231,7 +241,7 @@ function mixedSteps(random: Random, config: Config, options: RandomOptions): Ste
     if (assigner === 'mixed') more.assigners = mixed(random)
     // 'changeover' simulates a migration to the package or a rollback: each member is stock kafkajs or cooperative.
     if (assigner === 'changeover') more.assigners = [random.pick<Assigner>(['stock', 'cooperative'])]
-    if (plansOnly) more.plansOnly = random.chance(0.7)
+    if (keepKafkaJSLoop) more.keepKafkaJSLoop = random.chance(0.7)
     if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
     if (hosts) more.host = `host${random.int(1, hosts)}`
     if (sharesVolume) more.volume = 'shared'
@@ -283,7 +293,7 @@ function mixedSteps(random: Random, config: Config, options: RandomOptions): Ste
   }
   if (faults === 'all' && random.chance(0.25)) addStoreFault(steps, random, config)
   // After a fault, kafkajs' loop does not reliably tell when a membership has ended.
-  if (plansOnly && faults === 'all') config.callbacks = { assigned: config.callbacks.assigned ?? 0 }
+  if (keepKafkaJSLoop && faults === 'all') config.callbacks = { assigned: config.callbacks.assigned ?? 0 }
   return steps
 }
 

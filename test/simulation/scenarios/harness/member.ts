@@ -63,9 +63,9 @@ export class Member {
     this.isStock = this.assigners.every(name => name === 'stock')
   }
 
-  /** With `plansOnly` or a third-party assigner, the package does not take over, and kafkajs runs its own loop. */
+  /** With `keepKafkaJSLoop` or a third-party assigner, the package does not take over, and kafkajs runs its own loop. */
   get usesStockLoop() {
-    return this.isStock || Boolean(this.spec.plansOnly) || this.assigners.includes('foreign')
+    return this.isStock || Boolean(this.spec.keepKafkaJSLoop) || this.assigners.includes('foreign')
   }
   get isCooperative() {
     return !this.usesStockLoop && this.assigners.every(name => name === 'cooperative')

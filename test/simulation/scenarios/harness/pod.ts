@@ -163,7 +163,7 @@ export class Pod extends Member {
         if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
         return what === 'assigned' ? this.seeking?.callback(keys) : undefined
       }),
-      plansOnly: this.spec.plansOnly,
+      keepKafkaJSLoop: this.spec.keepKafkaJSLoop,
       rackId: this.spec.rack,
       groupInstanceId: this.instance,
       onStop: this.spec.onStop,

@@ -238,7 +238,7 @@ export async function runScenario(scenario: Scenario, modules: Modules, outputs:
   return {
     violations,
     removals: sim.restarts.removals,
-    joinsInFetches: sum([...sim.members.values()].map(pod => (pod.spec.plansOnly ? pod.joinsInFetches : 0))),
+    joinsInFetches: sum([...sim.members.values()].map(pod => (pod.spec.keepKafkaJSLoop ? pod.joinsInFetches : 0))),
     moves: sim.moves.total,
     excuses: recorder.excuses,
     ...totals,

@@ -4,7 +4,7 @@ import { fakeGroup, groupMember, joined, kafkaError, synced, t } from '../../gro
 import { pass } from '../../group/testing/fake-timers'
 import type { RebalanceReport } from '../../report/rebalance-report'
 import { FetchGate } from './fetch-gate'
-import { PlansOnlyMember } from './plans-only-member'
+import { KafkaJSLoopMember } from './kafkajs-loop-member'
 
 /** The member `a` under kafkajs' own loop. `roundLedBy()` sends the requests of a round, and returns its report. */
 function start() {
@@ -13,7 +13,7 @@ function start() {
   const { group, broker } = fakeGroup({ onRebalance: report => reports.push(report), ...callbacks })
   broker.syncGroup.mockResolvedValue(synced(t(0)))
   const listener = { joining() {}, refused() {}, synced() {}, started() {}, ended() {} }
-  const member = new PlansOnlyMember(group, new FetchGate(), listener)
+  const member = new KafkaJSLoopMember(group, new FetchGate(), listener)
   const coordinator = member.observe(broker as unknown as Broker)
   async function roundLedBy(leaderId: string) {
     broker.joinGroup.mockResolvedValue({ ...joined, leaderId })

@@ -43,7 +43,7 @@ const repeats = (round: Round, { generationId, memberId, leaderId }: JoinedRound
   round.leaderId === leaderId &&
   isDeepStrictEqual(round.assigned, assigned)
 
-export interface PlansOnlyListener {
+export interface KafkaJSLoopListener {
   /** Called whenever kafkajs joins, with the protocols of `partitionAssigners` in their order. */
   joining(protocols: readonly GroupProtocol[]): void
   /** Called if the group's members have none of those protocols in common with this one. */
@@ -61,7 +61,7 @@ export interface PlansOnlyListener {
  * joins, fetches and commits by itself. This class observes kafkajs' group requests, so that the member can still claim
  * its partitions in the next round, and the application still gets its partition callbacks and rebalance reports.
  */
-export class PlansOnlyMember {
+export class KafkaJSLoopMember {
   state: MemberState = 'stopped'
   /** When the member entered its `state`, by `now()`; 0 before it has started. */
   since = 0
@@ -86,7 +86,7 @@ export class PlansOnlyMember {
   constructor(
     private readonly group: Group,
     private readonly gate: FetchGate,
-    private readonly listener: PlansOnlyListener,
+    private readonly listener: KafkaJSLoopListener,
   ) {}
 
   /** Returns a view of kafkajs' broker object for the coordinator, whose group requests pass through this class. */
@@ -210,7 +210,7 @@ export class PlansOnlyMember {
       previous,
       assigned,
       isCooperative: false,
-      isPlansOnly: true,
+      isKafkaJSLoop: true,
       afterLoss,
     })
     this.lastRound = round

@@ -1,4 +1,4 @@
-// A service with `plansOnly` that keeps its offsets in a store, in rounds that fail or that kafkajs begins within a
+// A service with `keepKafkaJSLoop` that keeps its offsets in a store, in rounds that fail or that kafkajs begins within a
 // fetch. It seeks in onPartitionsAssigned. With stock kafkajs it seeks in a GROUP_JOIN listener, and pauses until then.
 import type { PartitionsEvent } from '../../../../src'
 import type { EachMessage, Service } from '../../driver/service'
@@ -114,7 +114,7 @@ const readsFromStoredOffsets =
         onPartitionsAssigned: ({ partitions }: PartitionsEvent) => restore(partitions[topic]!),
         onPartitionsRevoked: dropsState ? () => restored.clear() : undefined,
       }
-      const service: Service = sim.service({ fromBeginning, assignor, plansOnly: true })
+      const service: Service = sim.service({ fromBeginning, assignor, keepKafkaJSLoop: true })
       if (!service.assignor) restoreAtGroupJoin(service, restore)
       const eachMessage: EachMessage = async ({ partition, message }) => {
         if (!restored.has(partition)) withoutState++
@@ -167,7 +167,7 @@ function lockingPods(sim: Testbed, { loadMs = 5, revokeMs = 0, maxWaitTimeInMs =
         losses.push(event)
       },
     }
-    const service: Service = sim.service({ plansOnly: true, maxWaitTimeInMs, metadataMaxAge: 30_000, assignor })
+    const service: Service = sim.service({ keepKafkaJSLoop: true, maxWaitTimeInMs, metadataMaxAge: 30_000, assignor })
     if (!service.assignor) restoreAtGroupJoin(service, restore)
     const eachMessage: EachMessage = ({ partition, message }) => {
       if (locks[partition] === service) stored[partition] = Number(message.offset) + 1
@@ -333,5 +333,5 @@ const scripts: Scripts = {
 }
 
 export default Object.fromEntries(
-  Object.entries(scripts).map(([name, script]) => [`plansOnly rounds: ${name}`, script]),
+  Object.entries(scripts).map(([name, script]) => [`keepKafkaJSLoop rounds: ${name}`, script]),
 )

@@ -6,10 +6,10 @@ import { type ConsumerStatus, describeHang, needsAttention, notStarted } from '.
 import { CallbackCrashes } from '../kafkajs/callback-crashes'
 import { onCrashEvent } from '../kafkajs/client'
 import type { CrashEvent, KafkaJSCluster } from '../kafkajs/internals'
+import { FetchGate } from '../kafkajs/kafkajs-loop/fetch-gate'
+import { FormerLeaders } from '../kafkajs/kafkajs-loop/former-leaders'
+import { KafkaJSLoopMember } from '../kafkajs/kafkajs-loop/kafkajs-loop-member'
 import type { ModeSteps } from '../kafkajs/patches'
-import { FetchGate } from '../kafkajs/plans-only/fetch-gate'
-import { FormerLeaders } from '../kafkajs/plans-only/former-leaders'
-import { PlansOnlyMember } from '../kafkajs/plans-only/plans-only-member'
 import { type AssignorOptions, defaultMaxPollIntervalMs } from '../options'
 import { partitionsByTopic, sizeOf } from '../partition-lists'
 import type { PartitionList } from '../protocol'
@@ -21,9 +21,9 @@ import type { Mode } from './mode'
  * The mode in which kafkajs joins, fetches and commits by itself. This package only computes assignments, calls the
  * callbacks, reports on rebalances, and keeps kafkajs from joining again when a partition changes its broker.
  */
-export class PlansOnlyMode implements Mode {
+export class KafkaJSLoopMode implements Mode {
   readonly steps: ModeSteps
-  private readonly member: PlansOnlyMember
+  private readonly member: KafkaJSLoopMember
   /** Describes the crash that makes the consumer unhealthy until it has rejoined its group; null if there is none. */
   private failure: string | null = null
   private handOverResult: HandOverResult | null = null
@@ -37,7 +37,7 @@ export class PlansOnlyMode implements Mode {
   ) {
     const gate = new FetchGate()
     const formerLeaders = new FormerLeaders()
-    this.member = new PlansOnlyMember(group, gate, {
+    this.member = new KafkaJSLoopMember(group, gate, {
       joining: protocols => {
         warnOfFallback(fallback, group.reporter)
         warnOfIgnoredOptions(options(), group.reporter)
