@@ -37,7 +37,7 @@ const throughFreeze = 'a member frozen in a transaction blocks nobody, and count
 testRecipe('own-offsets.js', throughFreeze, freezesInTransaction({}))
 testRecipe(
   'own-offsets.js',
-  `under keepKafkaJSLoop, ${throughFreeze}`,
+  `on kafkajs' loop, ${throughFreeze}`,
   freezesInTransaction({ KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' }),
 )
 

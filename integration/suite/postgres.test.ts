@@ -63,7 +63,7 @@ const changesMembers = (env: Record<string, string>) => async (bed: Testbed) => 
 const throughChanges = 'each record is stored once as members are added, stopped and killed'
 testRecipe(
   'buffer.js',
-  `under keepKafkaJSLoop, ${throughChanges}`,
+  `on kafkajs' loop, ${throughChanges}`,
   changesMembers({ KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' }),
 )
 

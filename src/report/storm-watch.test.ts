@@ -73,6 +73,6 @@ test.each([
     'was the leader, and keeps restarting',
     [...times(8, unchanged), ...times(11, { ...unfinished, gained: { t: [1] } })],
   ],
-])('with keepKafkaJSLoop, a follower that %s blames no handler', (_, reports) => {
+])("on kafkajs' loop, a follower that %s blames no handler", (_, reports) => {
   expect(warningsFor({ rebalances: 8, moves: 10 }, reports, true).at(-1)?.cause).toMatch(/^not known/)
 })

@@ -73,7 +73,8 @@ export async function launch(world: World, name: string, code: string): Promise<
     './own-offsets-sql': withFaults({
       ...database,
       loadOffsets: () => [...files.values()].map(row => JSON.parse(row)),
-      // The SQL skips a repeated record. Without keepKafkaJSLoop this does not, so that a wrong start shows as a wrong count.
+      // The SQL skips a repeated record. On the package's loop this stand-in does not, so that a wrong start shows as
+      // a wrong count.
       saveOnce(_groupId: string, { topic, partition, message }: EachMessagePayload) {
         const key = `${topic}-${partition}`
         const stored = JSON.parse(files.get(key) ?? '{}')

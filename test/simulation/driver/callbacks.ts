@@ -15,7 +15,7 @@ export type CallbackDurations = Partial<Record<Kind, number>>
 interface Member {
   readonly name: string
   readonly killed?: boolean
-  /** With `keepKafkaJSLoop`, kafkajs may rejoin while it still works off batches. Only a partition's first record then waits. */
+  /** kafkajs' loop may rejoin while it still works off batches. Only a partition's first record then waits. */
   readonly spec?: { keepKafkaJSLoop?: boolean }
   /** When it last joined as a new member, and so knew that it had no partitions; -1 if never. */
   readonly newAt: number

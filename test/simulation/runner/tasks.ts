@@ -27,7 +27,7 @@ export interface Result {
   records: number
   /** Of a scenario: how many dead members were removed by members that started on their host. */
   removals?: number
-  /** Of a scenario: how often members with `keepKafkaJSLoop` have joined from within a fetch. */
+  /** Of a scenario: how often plain assigners have joined from within a fetch. */
   joinsInFetches?: number
   /** Of a scenario: the changes of owner. */
   moves?: number

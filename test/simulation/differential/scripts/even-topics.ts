@@ -119,11 +119,8 @@ export default {
     onWarmUp: () => sleep(500),
   }),
 
-  'with keepKafkaJSLoop, the evenTopics of the leader decides on a topic that a deploy adds': leaderDecides(
-    true,
-    [2, 2],
-  ),
-  'with keepKafkaJSLoop, a leader without evenTopics leaves a topic that a deploy adds': leaderDecides(false, [0, 4]),
+  "on kafkajs' loop, the evenTopics of the leader decides on a topic that a deploy adds": leaderDecides(true, [2, 2]),
+  "on kafkajs' loop, a leader without evenTopics leaves a topic that a deploy adds": leaderDecides(false, [0, 4]),
 } satisfies Scripts
 
 function leaderDecides(evenTopics: boolean, shares: number[]) {

@@ -164,7 +164,7 @@ const troubles: Record<string, Trouble> = {
 
 const bufferScripts = Object.entries(troubles).flatMap(([what, trouble]) =>
   [false, true].map(keepKafkaJSLoop => [
-    `example: buffer.js commits only written records if ${what}${keepKafkaJSLoop ? ', under keepKafkaJSLoop' : ''}`,
+    `example: buffer.js commits only written records if ${what}${keepKafkaJSLoop ? ", on kafkajs' loop" : ''}`,
     withoutStock(buffers(trouble, keepKafkaJSLoop)),
   ]),
 )

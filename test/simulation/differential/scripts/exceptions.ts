@@ -178,8 +178,7 @@ export default {
   'exception: a bug in the health check is a CRASH': bugIn('Progress.obstacleOf'),
   'exception: a bug in a stop is logged, and the member leaves': withoutStock(bugInStop),
   'exception: a lasting bug in a stop is logged once for each stop': withoutStock(bugInEachStop),
-  'exception: with keepKafkaJSLoop, a bug in the disconnect of a crash is logged':
-    bugInCrashOfKafkaJS('Reporter.ended'),
-  'exception: with keepKafkaJSLoop, a bug at the CRASH event is logged':
+  "exception: on kafkajs' loop, a bug in the disconnect of a crash is logged": bugInCrashOfKafkaJS('Reporter.ended'),
+  "exception: on kafkajs' loop, a bug at the CRASH event is logged":
     bugInCrashOfKafkaJS('CallbackCrashes.delayRestart'),
 } satisfies Scripts

@@ -1,4 +1,4 @@
-// A service with `keepKafkaJSLoop` that keeps its offsets in a store, in rounds that fail or that kafkajs begins within a
+// A service on kafkajs' loop that keeps its offsets in a store, in rounds that fail or that kafkajs begins within a
 // fetch. It seeks in onPartitionsAssigned. With stock kafkajs it seeks in a GROUP_JOIN listener, and pauses until then.
 import type { PartitionsEvent } from '../../../../src'
 import type { EachMessage, Service } from '../../driver/service'
@@ -333,5 +333,5 @@ const scripts: Scripts = {
 }
 
 export default Object.fromEntries(
-  Object.entries(scripts).map(([name, script]) => [`keepKafkaJSLoop rounds: ${name}`, script]),
+  Object.entries(scripts).map(([name, script]) => [`rounds on kafkajs' loop: ${name}`, script]),
 )

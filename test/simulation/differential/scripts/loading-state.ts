@@ -138,7 +138,7 @@ const hangAndNewRun: Script = async testbed => {
   sim.check('healthy', isHealthy(pod.service), true)
 }
 
-/** Under keepKafkaJSLoop too, a call may take as long as the session, if that is longer than five minutes. */
+/** On kafkajs' loop too, a call may take as long as the session, if that is longer than five minutes. */
 const longLoadInALongSession: Script = async testbed => {
   const sim = testbed({ records: 1 })
   const { service, start } = stateful(sim, () => sleep(480_000), { keepKafkaJSLoop: true, sessionTimeout: 600_000 })
@@ -318,8 +318,8 @@ export default {
   'the store is away for 3 s while a pod stops': storeOutage(3000),
   'the store is away for 3 s, and restartOnFailure says no': storeOutage(3000, noRestart),
   'the store is away for 3 s in an eager group': storeOutage(3000, {}, { assigner: 'sticky' }),
-  'the store is away for 3 s under keepKafkaJSLoop': storeOutage(3000, { keepKafkaJSLoop: true }),
-  'the store is away for 3 s under keepKafkaJSLoop, with three brokers': storeOutage(
+  "the store is away for 3 s on kafkajs' loop": storeOutage(3000, { keepKafkaJSLoop: true }),
+  "the store is away for 3 s on kafkajs' loop, with three brokers": storeOutage(
     3000,
     { keepKafkaJSLoop: true },
     { brokers: 3 },
@@ -336,12 +336,12 @@ export default {
 
   'a load hangs beyond maxPollIntervalMs': hangWithLimit(60_000),
   'a load hangs, and there is no maxPollIntervalMs': withoutStock(hangWithoutLimit()),
-  'a load hangs under keepKafkaJSLoop': withoutStock(hangWithoutLimit({ keepKafkaJSLoop: true })),
+  "a load hangs on kafkajs' loop": withoutStock(hangWithoutLimit({ keepKafkaJSLoop: true })),
   'a load hangs, and the consumer is run again': withoutStock(hangAndNewRun),
-  'a load hangs under keepKafkaJSLoop, and the consumer is run again': withoutStock(hangAndNewRunOfKafkaJS),
+  "a load hangs on kafkajs' loop, and the consumer is run again": withoutStock(hangAndNewRunOfKafkaJS),
   'a load hangs, and the HEARTBEAT events end': heartbeatEvents,
   'a load takes eight minutes': withoutStock(longLoad),
-  'a load takes eight minutes under keepKafkaJSLoop, in a session of ten': withoutStock(longLoadInALongSession),
+  "a load takes eight minutes on kafkajs' loop, in a session of ten": withoutStock(longLoadInALongSession),
   'records arrive during the first load': recordsDuringTheLoad(() => () => sleep(3000)),
   'records arrive while the first load is retried': recordsDuringTheLoad(() => throwsFor(3000), { latency: 10 }),
   'records arrive during the first load, and the partition moves': withoutStock(movesDuringTheLoad),

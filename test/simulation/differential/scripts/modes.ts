@@ -300,7 +300,7 @@ const scripts: Scripts = {
   'with a custom second assigner, a member revokes everything': revokesBeside('foreign', 4),
 
   // The package's loop sends heartbeats during a batch, so this cannot happen there.
-  'with keepKafkaJSLoop, a member that learns of its removal from a commit loses its partitions': withoutStock(
+  "on kafkajs' loop, a member that learns of its removal from a commit loses its partitions": withoutStock(
     async testbed => {
       const sim = testbed({ partitions: 1, records: 1 })
       const told: string[] = []

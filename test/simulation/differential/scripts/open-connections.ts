@@ -62,7 +62,7 @@ const electionWhileRefused: Script = async testbed => {
   sim.check('longestWait', sim.longestWait(), atMost(1, 5000))
 }
 
-/** Under keepKafkaJSLoop a third member joins, after `disturb` has hit the leader's new connections. */
+/** On kafkajs' loop a third member joins, after `disturb` has hit the leader's new connections. */
 const kafkajsLoopRound =
   (disturb: (sim: Testbed, leader: Service) => unknown): Script =>
   async testbed => {
@@ -104,15 +104,15 @@ export default {
   'records do not wait after an election while connections are refused': electionWhileRefused,
   'records do not wait after a leader stops': brokerStopsWhileRefused(2, 0),
   'records do not wait after the coordinator stops while connections are refused': brokerStopsWhileRefused(1),
-  'a round under keepKafkaJSLoop': kafkajsLoopRound(() => {}),
-  'a round under keepKafkaJSLoop while connections are refused': kafkajsLoopRound((sim, { name }) =>
+  "a round on kafkajs' loop": kafkajsLoopRound(() => {}),
+  "a round on kafkajs' loop while connections are refused": kafkajsLoopRound((sim, { name }) =>
     sim.network.refusals.set(name, sim.now + 120_000),
   ),
-  'a round under keepKafkaJSLoop while authentication fails for 5 s': kafkajsLoopRound(sim => {
+  "a round on kafkajs' loop while authentication fails for 5 s": kafkajsLoopRound(sim => {
     sim.cluster.refusals.authentication = errors.saslAuthenticationFailed
     setTimeout(() => (sim.cluster.refusals.authentication = 0), 5000)
   }),
-  'a round under keepKafkaJSLoop with slow authentication': kafkajsLoopRound((sim, leader) => {
+  "a round on kafkajs' loop with slow authentication": kafkajsLoopRound((sim, leader) => {
     leader.onRequest = (api, link) => api === 'SaslAuthenticate' && sim.delayResponse(link, 2200)
   }),
   'a member whose authentication is throttled backs off': withoutStock(throttledAuthentication),

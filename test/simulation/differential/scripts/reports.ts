@@ -14,7 +14,7 @@ const plain: Kind = { assigner: 'sticky', defaultLoop: true }
 const eagerKinds: Record<string, Kind> = {
   'the plain assigner': plain,
   "stickyAssignor with the package's loop": { assigner: 'sticky' },
-  'cooperativeStickyAssignor with keepKafkaJSLoop': { ...cooperative, assignor: { keepKafkaJSLoop: true } },
+  "cooperativeStickyAssignor on kafkajs' loop": { ...cooperative, assignor: { keepKafkaJSLoop: true } },
   'cooperativeStickyAssignor beside an eager assignor': { ...cooperative, alsoLists: ['sticky'] },
 }
 

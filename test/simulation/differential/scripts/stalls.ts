@@ -296,7 +296,7 @@ export default {
     },
   ),
 
-  'under keepKafkaJSLoop an outage causes CRASH events, and the gauge of stalls has no series': withoutStock(
+  "on kafkajs' loop an outage causes CRASH events, and the gauge of stalls has no series": withoutStock(
     async testbed => {
       const sim = testbed()
       const { create, scrape } = sharingAGauge(sim)

@@ -85,7 +85,7 @@ export default {
   'a stuck member that is stopped during its LeaveGroup does not claim to have left': withoutStock(stuckAndStopped),
   'a sidecar ends after a handOver() of 3 s': scaleIn(2, { timeoutMs: 3000 }),
   'the log does not claim a LeaveGroup that was lost': leaveGroupIsLost(false),
-  'the log does not claim a LeaveGroup that was lost under keepKafkaJSLoop': leaveGroupIsLost(true),
+  "the log does not claim a LeaveGroup that was lost on kafkajs' loop": leaveGroupIsLost(true),
 
   'a stop lets a job that calls heartbeat() finish while the group is stable': stopInAJob(null),
   'a stop ends a job at its heartbeat() when another member joins': stopInAJob(7000),

@@ -89,7 +89,7 @@ function isRefused(field: string, value: number): Script {
 }
 
 /** With kafkajs' own consume loop, the records, events and heartbeats must be exactly those of stock kafkajs. */
-function keepKafkaJSLoop(options: ServiceOptions, warnings: Expected): Script {
+function behavesAsStock(options: ServiceOptions, warnings: Expected): Script {
   return async testbed => {
     const sim = testbed(cluster)
     await consume(sim, options, { eachMessage: () => sleep(200) })
@@ -157,24 +157,22 @@ const scripts: Scripts = {
   'records are consumed with maxBytesPerPartition 0': consumesAll({ maxBytesPerPartition: 0 }),
   'run() fails at once with partitionsConsumedConcurrently 0': isRefused('partitionsConsumedConcurrently', 0),
   'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', Number.NaN),
-  'with the option keepKafkaJSLoop, all is as with stock, without a warning': keepKafkaJSLoop(
+  'with the option keepKafkaJSLoop, all is as with stock, without a warning': behavesAsStock(
     { assignor: { keepKafkaJSLoop: true } },
     0,
   ),
-  'with KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP, all is as with stock': keepKafkaJSLoop(
+  'with KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP, all is as with stock': behavesAsStock(
     { keepKafkaJSLoop: true },
     atMost(0, 1),
   ),
-  'with keepKafkaJSLoop, a callback that hangs does not outlast a short rebalanceTimeout': withoutStock(
-    async testbed => {
-      const sim = testbed({ partitions: 2 })
-      const assignor = { keepKafkaJSLoop: true, onPartitionsRevoked: () => sleep(60_000) }
-      const first = await sim.start({}, { rebalanceTimeout: 10_000, assignor })
-      await sim.start({}, { rebalanceTimeout: 10_000 })
-      sim.check('members', sim.group.members.size, 2)
-      await sim.until(() => first.status!.partitions === 1)
-    },
-  ),
+  "on kafkajs' loop, a callback that hangs does not outlast a short rebalanceTimeout": withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const assignor = { keepKafkaJSLoop: true, onPartitionsRevoked: () => sleep(60_000) }
+    const first = await sim.start({}, { rebalanceTimeout: 10_000, assignor })
+    await sim.start({}, { rebalanceTimeout: 10_000 })
+    sim.check('members', sim.group.members.size, 2)
+    await sim.until(() => first.status!.partitions === 1)
+  }),
   'the options of a service may be frozen': consumesAll({ client: { retry: frozen }, retry: frozen, assignor: frozen }),
 }
 for (const [place, examples] of Object.entries(options))

@@ -92,7 +92,7 @@ export class GroupInvariants {
     for (const member of members) {
       const { name, failed, crashed, stopping, gone } = member
       if (failed && !stopping) sim.fail('start failed', `${name}: ${failed.message}`, { member })
-      // kafkajs gets by with its open connections, so it is not to blame if a member with `keepKafkaJSLoop` does not.
+      // kafkajs gets by with its open connections, so it is not to blame if a plain assigner does not.
       if (crashed && !crashed.restart && !stopping && !gone)
         sim.fail('dead consumer', `${name}: ${crashed.error.message}`, member.isLockedOut ? {} : { member })
     }

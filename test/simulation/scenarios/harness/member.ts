@@ -63,7 +63,7 @@ export class Member {
     this.isStock = this.assigners.every(name => name === 'stock')
   }
 
-  /** With `keepKafkaJSLoop` or a third-party assigner, the package does not take over, and kafkajs runs its own loop. */
+  /** kafkajs also runs its own loop for a plain assigner, and beside a third-party assigner. */
   get usesStockLoop() {
     return this.isStock || Boolean(this.spec.keepKafkaJSLoop) || this.assigners.includes('foreign')
   }
