@@ -13,11 +13,11 @@ export interface Side {
   >
 }
 
-export function kafkajsSides(node = process.execPath): Record<'stock' | 'ours', Side> {
+export function kafkajsSides(node = process.execPath): Record<'stock' | 'cooperative-warm-up', Side> {
   const command = [node, kafkajsMember()]
   return {
     stock: { title: 'kafkajs', command, config: { assigner: 'stock' } },
-    ours: {
+    'cooperative-warm-up': {
       title: 'this package with `handOver()` and `onWarmUp`',
       command,
       config: { assigner: 'cooperative-sticky' },
@@ -40,23 +40,23 @@ const tuned = (properties: Record<string, string>) => ({
 
 /** Returns the named sides of `--other-clients`, or all, and installs what they need. All run on the same Node. */
 export async function installSides(names?: string[]): Promise<[string, Side][]> {
-  const { stock, ours } = kafkajsSides(await installNode())
+  const { stock, 'cooperative-warm-up': ours } = kafkajsSides(await installNode())
   const needsConfluent = names?.some(name => name.startsWith('confluent')) ?? true
   const command = needsConfluent ? await confluentMember() : []
   const all: Record<string, Side> = {
     stock,
-    'ours-kafkajs-loop': {
+    sticky: {
       ...ours,
       title: '`stickyAssignor()`',
       config: { assigner: 'sticky', defaultLoop: true, withoutWarmUp: true, handOver: false },
     },
-    'ours-plain': { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true, handOver: false } },
-    'ours-hand-over': {
+    cooperative: { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true, handOver: false } },
+    'cooperative-hand-over': {
       ...ours,
       title: 'this package with `handOver()`',
       config: { ...ours.config, withoutWarmUp: true },
     },
-    ours,
+    'cooperative-warm-up': ours,
     confluent: { title: 'Confluent', command, config: {} },
     'confluent-tuned': { title: 'Confluent, tuned', command, config: tuned({ 'heartbeat.interval.ms': heartbeatMs }) },
     'confluent-848': { title: 'Confluent, tuned, KIP-848', command, config: tuned({ 'group.protocol': 'consumer' }) },
