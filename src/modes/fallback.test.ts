@@ -38,7 +38,7 @@ test.each<[cause: string, field: string, list: List]>([
   const error = { code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(`${cause} needs`) }
   expect(() => consumerWith(list({}))).toThrow(expect.objectContaining(error))
   expect(() => consumerWith(list({}))).toThrow(
-    /but stickyAssignor\(\).*keepKafkaJSLoop: false to replace.*#checklist .*keepKafkaJSLoop: true.*lose records/,
+    /but stickyAssignor\(\).*keepKafkaJSLoop: false to replace.*#checklist .*true to keep.*lose records/,
   )
   for (const keepKafkaJSLoop of [true, false]) expect(() => consumerWith(list({ keepKafkaJSLoop }))).not.toThrow()
 })

@@ -37,7 +37,7 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
     )
   const checklist = "docs/migrating.md#checklist in this package's repository"
   const chooseLoop = (effect: string) =>
-    `the first assignor keepKafkaJSLoop: false to replace that loop (see ${checklist}), or keepKafkaJSLoop: true. With true, ${effect}, and partition callbacks can lose records`
+    `the first assignor keepKafkaJSLoop: false to replace kafkajs' loop (see ${checklist}), or keepKafkaJSLoop: true to keep that loop. With true, ${effect}, and partition callbacks can lose records`
   const isSet = (name: keyof AssignorOptions) => options[name] !== undefined
 
   // The callbacks come first, because the advice for the other options would make a service with callbacks lose records.

@@ -63,7 +63,7 @@ export class Member {
     this.isStock = this.assigners.every(name => name === 'stock')
   }
 
-  /** kafkajs also runs its own loop for a plain assigner, and beside a third-party assigner. */
+  /** kafkajs' loop runs in a stock member, with a plain assigner, and beside a third-party assigner. */
   get usesStockLoop() {
     return this.isStock || Boolean(this.spec.keepKafkaJSLoop) || this.assigners.includes('foreign')
   }
