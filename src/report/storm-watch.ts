@@ -14,7 +14,7 @@ export interface StormLimits {
   readonly rebalances?: number | undefined
   /**
    * The warning is also logged if this member gains or gives up the same partition more often than this within
-   * `windowMs`. Default 10.
+   * `windowMs`. Default 10, which the range and round robin assignors can exceed in an ordinary deploy.
    */
   readonly moves?: number | undefined
   /** The length in ms of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
