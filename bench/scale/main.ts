@@ -1,6 +1,6 @@
 /**
- * Measures a large group, with this package and with stock kafkajs. It starts while the broker is `creating` its
- * partitions, then the members of one process `leave` and `return`, and the group goes on `running`.
+ * Measures a large group, with this package and with stock kafkajs. It starts under an injected fault, as if the broker
+ * were `creating` its partitions. Then the members of one process `leave` and `return`, and the group goes on `running`.
  *
  *     npm run bench:scale -- [--only creating,leave,return,running] [--runs 3] [--members 200] [--processes 10]
  *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
@@ -33,7 +33,8 @@ const units = {
 }
 
 const rows: Record<string, (keyof Step)[]> = {
-  creating: ['seconds', 'cpuSeconds', 'megabytes', 'stallMs', 'crashes'],
+  // The time until the group is stable is left out, because it would only compare reactions to the injected fault.
+  creating: ['cpuSeconds', 'megabytes', 'stallMs', 'crashes'],
   leave: ['seconds', 'moved', 'cpuSeconds'],
   return: ['seconds', 'moved', 'cpuSeconds'],
   running: ['megabytes', 'heapMegabytes'],
