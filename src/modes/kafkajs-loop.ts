@@ -18,8 +18,9 @@ import { type Fallback, logRefusedProtocols, warnOfFallback, warnOfIgnoredOption
 import type { Mode } from './mode'
 
 /**
- * The mode in which kafkajs joins, fetches and commits by itself. This package only computes assignments, calls the
- * callbacks, reports on rebalances, and keeps kafkajs from joining again when a partition changes its broker.
+ * The mode in which kafkajs joins, fetches and commits by itself. This package computes assignments, calls the
+ * callbacks, reports on rebalances, also offers kafkajs' default protocol, and keeps kafkajs from joining again when a
+ * partition changes its broker.
  */
 export class KafkaJSLoopMode implements Mode {
   readonly steps: ModeSteps
