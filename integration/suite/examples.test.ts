@@ -1,7 +1,7 @@
 /** Runs the programs of `examples/` against a real broker, and checks what they print. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
 
-import { stableOwners } from '../../test/support/broker-view'
+import { clientOf, stableOwners } from '../../test/support/broker-view'
 import { run } from '../../test/support/cache'
 import { compile } from '../../test/support/compile'
 import { freePort } from '../../test/support/kafka/ports'
@@ -255,6 +255,33 @@ describe('nestjs', () => {
     }
     await until('a reply to every request', () => unanswered().length === 0, { explain: () => `${unanswered()}` })
     expect(requests('failed')).toEqual([])
+  })
+
+  test('hybrid: the probes are answered while a slow member holds the first join up', async () => {
+    const groupId = 'nestjs-slow-server'
+    // This member cannot rejoin until its handler returns, and the broker waits for it for longer than a test runs.
+    const slow = clientOf(sharedKafka).consumer({ groupId, sessionTimeout: 600_000, rebalanceTimeout: 600_000 })
+    let finishRecord: (() => void) | undefined
+    const PORT = String(await freePort())
+    const statusOf = async (path: string) => (await fetch(`http://127.0.0.1:${PORT}/${path}`)).status
+    try {
+      await slow.connect()
+      await slow.subscribe({ topics: ['orders'], fromBeginning: true })
+      await slow.run({ eachMessage: () => new Promise(resolve => (finishRecord = resolve)) })
+      await until('that the slow member handles a record', () => finishRecord !== undefined)
+      start('nestjs/dist/main.hybrid.js', { GROUP_ID: 'nestjs-slow', PORT })
+      const isJoining = async () => (await sharedAdmin.describeGroups([groupId])).groups[0]!.members.length === 2
+      await until('that the application has asked to join', isJoining, { explain })
+      expect({ healthy: await statusOf('healthy'), ready: await statusOf('ready') }).toEqual({
+        healthy: 200,
+        ready: 503,
+      })
+    } finally {
+      const disconnected = slow.disconnect()
+      finishRecord?.()
+      await disconnected
+    }
+    await until('that the application is ready', async () => (await statusOf('ready')) === 200, { explain })
   })
 
   test('client: a request fails at its timeout if no reply comes', async () => {

@@ -7,9 +7,8 @@ async function bootstrap() {
   const app = await NestFactory.create(RootModule)
   app.connectMicroservice({ strategy: app.get(KafkaService).server })
   app.enableShutdownHooks()
-  // Runs the providers' onModuleInit hooks before the first record is handled.
-  await app.init()
-  await app.startAllMicroservices()
+  // Listen first, to run the onModuleInit hooks and to answer probes during a slow join.
   await app.listen(process.env.PORT ?? 3000)
+  await app.startAllMicroservices()
 }
 void bootstrap()
