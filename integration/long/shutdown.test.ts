@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
 import { installExample, type Program, startExampleTraffic, startProgram } from '../../test/support/program'
 import { root } from '../../test/support/root'
-import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
+import { connectAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import {
   beforeTheJoin,
   expectCleanExit,
@@ -50,7 +50,8 @@ async function expectStopWithoutSuccessor(groupId: string, program: Program) {
   program.child.kill('SIGINT')
   await expectCleanExit(program)
   expect(linesOf(program, /No successor has taken 12 partitions/)).toHaveLength(1)
-  expect((await sharedAdmin.describeGroups([groupId])).groups[0]!.members).toEqual([])
+  const admin = await connectAdmin()
+  expect((await admin.describeGroups([groupId])).groups[0]!.members).toEqual([])
 }
 
 test.concurrent('terminus: a deploy and a scale-in call no handler after the pool has closed', async () => {

@@ -9,7 +9,6 @@ import {
   testRecipe,
   waitForReplica,
 } from '../../test/support/postgres-recipe'
-import { sharedAdmin } from '../../test/support/shared-kafka'
 import { beforeTheJoin, expectStopDuringStart } from '../../test/support/shutdown'
 import { freezeAndReturn, readsAfterJoin, shortTimeouts } from '../../test/support/write-through'
 
@@ -65,7 +64,7 @@ testRecipe(recipe, 'an order counts once if its write times out but succeeds', a
 
 testRecipe(recipe, 'an order counts once if it comes again after newer ones', async bed => {
   expect(await bed.exitOf(await startWorking(bed), 'SIGINT')).toBe(0)
-  await sharedAdmin.deleteGroups([bed.groupId])
+  await bed.admin.deleteGroups([bed.groupId])
   expect(await bed.committed()).toBe(0)
   await startWorking(bed)
 })

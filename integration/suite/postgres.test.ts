@@ -14,7 +14,6 @@ import {
   testRecipe,
 } from '../../test/support/postgres-recipe'
 import { rewind } from '../../test/support/rewind'
-import { sharedAdmin } from '../../test/support/shared-kafka'
 import { linesOf } from '../../test/support/shutdown'
 import { removeOnExit } from '../../test/support/watchdog'
 import { freezeAndReturn, readsAfterJoin, shortTimeouts } from '../../test/support/write-through'
@@ -119,9 +118,8 @@ CompressionCodecs[CompressionTypes.Snappy] = () => ({
 })
 
 testRecipe('own-offsets.js', 'a group that adopts it replays nothing, and stored offsets then rule', async bed => {
-  const { groupId, topic, database } = bed
-  const commitEnds = async () =>
-    sharedAdmin.setOffsets({ groupId, topic, partitions: await sharedAdmin.fetchTopicOffsets(topic) })
+  const { groupId, topic, database, admin } = bed
+  const commitEnds = async () => admin.setOffsets({ groupId, topic, partitions: await admin.fetchTopicOffsets(topic) })
   await bed.send()
   await commitEnds()
   const handledBefore = await bed.committed()
@@ -166,7 +164,7 @@ for (const recipe of recipes)
     await restore()
     expect((await bed.audit()).missing).toBeGreaterThan(0)
 
-    await rewind(sharedAdmin, bed.groupId, bed.topic)
+    await rewind(bed.admin, bed.groupId, bed.topic)
     expect(await catchUp(bed)).toEqual({ missing: 0, extra: 0 })
   })
 
@@ -180,10 +178,10 @@ testRecipe('own-offsets.js', 'rows lost under a running member return only witho
   await bed.audit()
   expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
 
-  await rewind(sharedAdmin, bed.groupId, bed.topic)
+  await rewind(bed.admin, bed.groupId, bed.topic)
   expect((await catchUp(bed)).missing).toBe(8)
 
   await bed.database.query(`DELETE FROM consumer_offsets WHERE group_id = '${bed.groupId}'`)
-  await rewind(sharedAdmin, bed.groupId, bed.topic)
+  await rewind(bed.admin, bed.groupId, bed.topic)
   expect((await catchUp(bed)).missing).toBe(0)
 })

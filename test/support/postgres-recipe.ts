@@ -1,4 +1,4 @@
-/** Runs the recipes of examples/postgres. Each test has its own topic, group and PostgreSQL server. */
+/** Runs the recipes of examples/postgres. Each test has its own topic, group, admin client and PostgreSQL server. */
 import { randomUUID } from 'node:crypto'
 import { copyFileSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -8,7 +8,7 @@ import { clientOf, stableOwners } from './broker-view'
 import { startPostgres } from './postgres'
 import { type Program, startProgram } from './program'
 import { root } from './root'
-import { sharedAdmin, sharedKafka } from './shared-kafka'
+import { connectAdmin, sharedKafka } from './shared-kafka'
 import { linesOf } from './shutdown'
 import { createTopics } from './topics'
 import { sleep, until } from './wait'
@@ -65,7 +65,8 @@ async function startTestbed(recipe: Recipe) {
   const topic = `postgres-${randomUUID()}`
   const groupId = topic
   const { table, recordOf, numbers } = layouts[recipe]
-  const [database] = await Promise.all([startPostgres(), createTopics(sharedAdmin, { [topic]: PARTITIONS })])
+  const admin = await connectAdmin()
+  const [database] = await Promise.all([startPostgres(), createTopics(admin, { [topic]: PARTITIONS })])
   const retry = { retries: 100, initialRetryTime: 100, maxRetryTime: 500 }
   const producer = clientOf(sharedKafka, { retry }).producer({ idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
@@ -85,7 +86,7 @@ async function startTestbed(recipe: Recipe) {
 
   /** How many records the group has committed to Kafka. */
   async function committed(): Promise<number> {
-    const [offsets] = await sharedAdmin.fetchOffsets({ groupId, topics: [topic] })
+    const [offsets] = await admin.fetchOffsets({ groupId, topics: [topic] })
     return offsets!.partitions.reduce((sum, { offset }) => sum + Math.max(0, Number(offset)), 0)
   }
 
@@ -109,11 +110,12 @@ async function startTestbed(recipe: Recipe) {
     groupId,
     table,
     database,
+    admin,
     send,
     committed,
     audit,
     until: wait,
-    settled: (size: number) => stableOwners(sharedAdmin, groupId, size, [topic], explain),
+    settled: (size: number) => stableOwners(admin, groupId, size, [topic], explain),
 
     start(env: Record<string, string> = {}, folder = 'postgres'): Program {
       const kafka = { BROKERS: sharedKafka.brokers.join(','), TOPIC: topic, GROUP_ID: groupId }

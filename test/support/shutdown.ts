@@ -3,7 +3,7 @@ import { expect } from '@jest/globals'
 import { compile } from './compile'
 import type { Moment } from './early-signal'
 import type { Program } from './program'
-import { sharedAdmin } from './shared-kafka'
+import { connectAdmin } from './shared-kafka'
 import { createTopics } from './topics'
 import { Unrecoverable, until } from './wait'
 
@@ -61,7 +61,8 @@ export async function expectStopDuringStart(
   moments: Moment[] = [...beforeTheJoin, 'during the first join'],
 ): Promise<void> {
   const OWN_TOPIC = 'early-signal'
-  await createTopics(sharedAdmin, { [OWN_TOPIC]: 1 })
+  const admin = await connectAdmin()
+  await createTopics(admin, { [OWN_TOPIC]: 1 })
   const NODE_OPTIONS = `--require "${compile('test/support/early-signal.ts')}"`
   const ports = { PORT: '0', METRICS_PORT: '0', FIRST_METRICS_PORT: '0' }
   async function outcomeAt(MOMENT: Moment) {
@@ -70,7 +71,7 @@ export async function expectStopDuringStart(
     await exits(program)
     const groupIds = linesOf(program, /^Own group/).map(line => line.split(': ')[1]!)
     expect(groupIds).not.toEqual([])
-    const { groups } = await sharedAdmin.describeGroups(groupIds)
+    const { groups } = await admin.describeGroups(groupIds)
     return { moment: MOMENT, members: groups.flatMap(({ members }) => members).length }
   }
   expect(await Promise.all(moments.map(outcomeAt))).toEqual(moments.map(moment => ({ moment, members: 0 })))
@@ -81,6 +82,7 @@ export async function expectStopDuringStart(
  * `old` must go on handling records while it waits for its successor, hand its partitions over, and exit cleanly.
  */
 export async function expectHandOver(groupId: string, old: Program, startNext: () => Program): Promise<Program> {
+  const admin = await connectAdmin()
   await storesOrders(old)
   const next = startNext()
   await prints(next, /Waiting for a member of another version/)
@@ -94,7 +96,7 @@ export async function expectHandOver(groupId: string, old: Program, startNext: (
   expect(linesOf(old, /hand-over-timeout/)).toEqual([])
   await prints(next, RegExp(`took over \\d+ partitions from \\S+-${old.child.pid}\\b`))
   // The old process has left the group. A process that had only exited would remain a member until its session ends.
-  const { members } = (await sharedAdmin.describeGroups([groupId])).groups[0]!
+  const { members } = (await admin.describeGroups([groupId])).groups[0]!
   expect(members.map(({ clientId }) => clientId)).toEqual([expect.stringContaining(`-${next.child.pid}`)])
   await storesOrders(next)
   return next
