@@ -259,7 +259,7 @@ describe('nestjs', () => {
 
   test('hybrid: the probes are answered while a slow member holds the first join up', async () => {
     const groupId = 'nestjs-slow-server'
-    // This member cannot rejoin until its handler returns, and the broker waits for it for longer than a test runs.
+    // This member cannot rejoin until its handler returns, and the broker waits ten minutes for it.
     const slow = clientOf(sharedKafka).consumer({ groupId, sessionTimeout: 600_000, rebalanceTimeout: 600_000 })
     let finishRecord: (() => void) | undefined
     const PORT = String(await freePort())
