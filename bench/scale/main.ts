@@ -1,6 +1,7 @@
 /**
  * Measures a large group, with this package and with stock kafkajs. It starts under an injected fault, as if the broker
- * were `creating` its partitions. Then the members of one process `leave` and `return`, and the group goes on `running`.
+ * were `creating` its partitions. Then the members of one process `leave` and `return`, and the group goes on
+ * `running`.
  *
  *     npm run bench:scale -- [--only creating,leave,return,running] [--runs 3] [--members 200] [--processes 10]
  *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
