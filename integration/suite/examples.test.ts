@@ -257,7 +257,7 @@ describe('nestjs', () => {
     expect(requests('failed')).toEqual([])
   })
 
-  test('hybrid: the probes are answered while a slow member holds the first join up', async () => {
+  test('hybrid: the port opens only after the first join, so a failed start cannot look healthy', async () => {
     const groupId = 'nestjs-slow-server'
     // This member cannot rejoin until its handler returns, and the broker waits ten minutes for it.
     const slow = clientOf(sharedKafka).consumer({ groupId, sessionTimeout: 600_000, rebalanceTimeout: 600_000 })
@@ -272,10 +272,7 @@ describe('nestjs', () => {
       start('nestjs/dist/main.hybrid.js', { GROUP_ID: 'nestjs-slow', PORT })
       const isJoining = async () => (await sharedAdmin.describeGroups([groupId])).groups[0]!.members.length === 2
       await until('that the application has asked to join', isJoining, { explain })
-      expect({ healthy: await statusOf('healthy'), ready: await statusOf('ready') }).toEqual({
-        healthy: 200,
-        ready: 503,
-      })
+      await expect(statusOf('healthy')).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } })
     } finally {
       const disconnected = slow.disconnect()
       finishRecord?.()

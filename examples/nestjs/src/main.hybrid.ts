@@ -7,8 +7,9 @@ async function bootstrap() {
   const app = await NestFactory.create(RootModule)
   app.connectMicroservice({ strategy: app.get(KafkaService).server })
   app.enableShutdownHooks()
-  // Listen first, to run the onModuleInit hooks and to answer probes during a slow join.
-  await app.listen(process.env.PORT ?? 3000)
+  // Runs the providers' onModuleInit hooks before the first record is handled.
+  await app.init()
   await app.startAllMicroservices()
+  await app.listen(process.env.PORT ?? 3000)
 }
 void bootstrap()
