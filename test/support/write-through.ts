@@ -1,6 +1,6 @@
 /** What happens to the pods of examples/postgres/write-through.js, both as it is and with a part taken out. */
 import { movedBetween } from './broker-view'
-import { type Edit, PARTITIONS, startWorking, type Testbed } from './postgres-recipe'
+import { BLOCKED, type Edit, hold, PARTITIONS, startWorking, type Testbed } from './postgres-recipe'
 import type { Program } from './program'
 
 /** With kafkajs' defaults, a freeze has to last 30 s, and each rebalance takes 5 s. */
@@ -31,7 +31,13 @@ export async function readsAfterJoin(bed: Testbed, folder?: string) {
 
 /** Freezes one of two pods until the other has changed every row. After its return, each customer orders again. */
 export async function freezeAndReturn(bed: Testbed, { child }: Program): Promise<void> {
+  // The lock makes sure that the pod freezes in a write. If it froze in a heartbeat, kafkajs would not send another one
+  // as the pod wakes. The pod would then handle the orders that it has missed, and so bring its cache up to date.
+  const release = await hold(bed, `LOCK ${bed.table}`)
+  await bed.send()
+  await bed.connections(BLOCKED, 2)
   child.kill('SIGSTOP')
+  await release()
   await bed.settled(1)
   await bed.send()
   await bed.expectEachRecordOnce()
