@@ -32,6 +32,9 @@ const starterOf = (command: string | string[]) => (more: Record<string, string>)
   return programs.at(-1)!
 }
 
+/** Returns the option that makes Node run `code` before the program. */
+const preload = (code: string) => `--import="data:text/javascript,${encodeURIComponent(code)}"`
+
 function fastifyCommand(): string[] {
   const folder = join(root, 'examples/fastify')
   const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
@@ -66,15 +69,17 @@ test.concurrent('Fastify: fastify-cli lets the hand-over end, and the pool close
 })
 
 test.concurrent('tracing.js: the records that are handled during a shutdown have their spans exported', async () => {
-  const { old, next } = await deploy('with-tracing', 'tracing.js')
+  // process.exit() drops the output that a full pipe has not taken, and a signal soon after the start finds the spans
+  // of a whole backlog unprinted. So writes to the pipe block here, as they do to a terminal.
+  const NODE_OPTIONS = preload('process.stdout._handle.setBlocking(true)')
+  const { old, next } = await deploy('with-tracing', 'tracing.js', { NODE_OPTIONS })
   await expectStopWithoutSuccessor('with-tracing', next)
   for (const program of [old, next])
     expect(linesOf(program, /name: 'process shutdown-orders'/)).toHaveLength(storedBy(program))
 })
 
 test.concurrent('signal-listeners.js: a signal hands the partitions over, and an uncaught error does not', async () => {
-  const bug = "process.on('SIGUSR2', () => { throw new Error('a bug') })"
-  const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(bug)}"`
+  const NODE_OPTIONS = preload("process.on('SIGUSR2', () => { throw new Error('a bug') })")
   const { old, next } = await deploy('with-listeners', 'signal-listeners.js', { NODE_OPTIONS })
   expect(old.child.signalCode).toBe('SIGTERM')
   expect(await next.end('SIGUSR2')).toBe(1)
