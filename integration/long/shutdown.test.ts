@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
-import { installExample, type Program, startExampleTraffic, startProgram } from '../../test/support/program'
+import { installExample, type Program, preload, startExampleTraffic, startProgram } from '../../test/support/program'
 import { root } from '../../test/support/root'
 import { connectAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import {
@@ -31,9 +31,6 @@ const starterOf = (command: string | string[]) => (more: Record<string, string>)
   programs.push(startProgram(command, { ...env, ...more }))
   return programs.at(-1)!
 }
-
-/** Returns the option that makes Node run `code` before the program. */
-const preload = (code: string) => `--import="data:text/javascript,${encodeURIComponent(code)}"`
 
 function fastifyCommand(): string[] {
   const folder = join(root, 'examples/fastify')

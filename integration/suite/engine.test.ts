@@ -7,7 +7,7 @@ import { run } from '../../test/support/cache'
 import { compile } from '../../test/support/compile'
 import { brokenBrokers } from '../../test/support/kafka/broken-brokers'
 import { addressOfContext, docker } from '../../test/support/kafka/engine'
-import { startProgram } from '../../test/support/program'
+import { preload, startProgram } from '../../test/support/program'
 import { sharedKafka } from '../../test/support/shared-kafka'
 import { until } from '../../test/support/wait'
 import { childEnv, removeOnExit, temporaryDirectory } from '../../test/support/watchdog'
@@ -37,7 +37,7 @@ function failedDemo(changes: NodeJS.ProcessEnv): Promise<string> {
 
 /** Runs a demo that has a working image, but first loads this module. */
 function failedDemoAfter(module: string): Promise<string> {
-  const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(module)}"`
+  const NODE_OPTIONS = preload(module)
   return failedDemo({ KAFKA_IMAGE: network!.image, NODE_OPTIONS })
 }
 

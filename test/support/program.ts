@@ -32,6 +32,9 @@ export function startProgram(
   return { ...program, output }
 }
 
+/** Returns the option that makes Node run `code` before the program. */
+export const preload = (code: string) => `--import="data:text/javascript,${encodeURIComponent(code)}"`
+
 /** Installs the packages of an example that has a lock file of its own, and returns the example's folder. */
 export async function installExample(name: string): Promise<string> {
   const cwd = join(root, 'examples', name)
