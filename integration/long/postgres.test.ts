@@ -4,6 +4,7 @@ import {
   BLOCKED,
   cooperativeRecipes,
   editedCopy,
+  freezeInWrite,
   hold,
   recipes,
   startWorking,
@@ -19,11 +20,7 @@ const writesOf = (member: Program) => linesOf(member, /^wrote/).map(line => Numb
 
 const freezesInTransaction = (env: Record<string, string>) => async (bed: Testbed) => {
   const frozen = await startWorking(bed, env)
-  const release = await hold(bed, 'LOCK consumer_offsets')
-  await bed.send()
-  await bed.connections(BLOCKED)
-  frozen.child.kill('SIGSTOP')
-  await release()
+  await freezeInWrite(bed, frozen, { table: 'consumer_offsets' })
   const other = bed.start(env)
   await bed.expectEachRecordOnce()
   frozen.child.kill('SIGCONT')

@@ -4,6 +4,7 @@ import {
   BLOCKED,
   CUSTOMERS,
   editedCopy,
+  freezeInWrite,
   hold,
   startWorking,
   testRecipe,
@@ -28,11 +29,7 @@ testRecipe(recipe, 'without the condition, a freeze loses updates', async bed =>
 
 testRecipe(recipe, 'a pod that is frozen in a batch, and writes on after its removal, undoes no update', async bed => {
   const frozen = await startWorking(bed)
-  const release = await hold(bed, `LOCK ${bed.table}`)
-  await bed.send()
-  await bed.connections(BLOCKED)
-  frozen.child.kill('SIGSTOP')
-  await release()
+  await freezeInWrite(bed, frozen)
   await startWorking(bed)
   frozen.child.kill('SIGCONT')
   await bed.settled(2)

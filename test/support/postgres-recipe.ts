@@ -199,3 +199,12 @@ export async function hold({ database }: Testbed, sql: string) {
 }
 
 export const BLOCKED = "wait_event_type = 'Lock'"
+
+/** Sends records, and freezes a pod with SIGSTOP while all `pods` that are running wait to write to `table`. */
+export async function freezeInWrite(bed: Testbed, { child }: Program, { table = bed.table, pods = 1 } = {}) {
+  const release = await hold(bed, `LOCK ${table}`)
+  await bed.send()
+  await bed.connections(BLOCKED, pods)
+  child.kill('SIGSTOP')
+  await release()
+}

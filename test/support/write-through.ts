@@ -1,6 +1,6 @@
 /** What happens to the pods of examples/postgres/write-through.js, both as it is and with a part taken out. */
 import { movedBetween } from './broker-view'
-import { BLOCKED, type Edit, hold, PARTITIONS, startWorking, type Testbed } from './postgres-recipe'
+import { type Edit, freezeInWrite, PARTITIONS, startWorking, type Testbed } from './postgres-recipe'
 import type { Program } from './program'
 
 /** With kafkajs' defaults, a freeze has to last 30 s, and each rebalance takes 5 s. */
@@ -30,18 +30,14 @@ export async function readsAfterJoin(bed: Testbed, folder?: string) {
 }
 
 /** Freezes one of two pods until the other has changed every row. After its return, each customer orders again. */
-export async function freezeAndReturn(bed: Testbed, { child }: Program): Promise<void> {
-  // The lock makes sure that the pod freezes in a write. If it froze in a heartbeat, kafkajs would not send another one
-  // as the pod wakes. The pod would then handle the orders that it has missed, and so bring its cache up to date.
-  const release = await hold(bed, `LOCK ${bed.table}`)
-  await bed.send()
-  await bed.connections(BLOCKED, 2)
-  child.kill('SIGSTOP')
-  await release()
+export async function freezeAndReturn(bed: Testbed, pod: Program): Promise<void> {
+  // If the pod froze in a heartbeat instead, kafkajs would not send another one as the pod wakes. The pod would then
+  // handle the orders that it has missed, and so bring its cache up to date.
+  await freezeInWrite(bed, pod, { pods: 2 })
   await bed.settled(1)
   await bed.send()
   await bed.expectEachRecordOnce()
-  child.kill('SIGCONT')
+  pod.child.kill('SIGCONT')
   await bed.settled(2)
   await bed.send()
 }
