@@ -150,7 +150,10 @@ export default {
     worseThanStock(300),
     {
       difference: 'early return',
-      breaks: { commitWentBack: 'the handler resolves a lower offset after a higher one' },
+      breaks: {
+        commitWentBack: 'the handler resolves a lower offset after a higher one',
+        repeatedWithoutCause: "that lower offset can be a moved partition's first commit",
+      },
     },
   ),
   'limits: eachBatch repeats nothing if it resolves the last offset at its end': worksInParallel('the last record', 0),
