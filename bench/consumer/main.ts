@@ -57,7 +57,7 @@ async function besideOtherClients(argv: string[], { only, runs, sides: names }: 
     }
   }
   return `${origin('bench:consumer', argv, versions.node)}
-@confluentinc/kafka-javascript ${versions.confluent}, @platformatic/kafka ${versions.platformatic}.
+@confluentinc/kafka-javascript ${versions.confluent}, @platformatic/kafka ${versions.platformatic}, kafka-ts ${versions.kafkaTs}.
 
 ${table([`median (range) of ${runs}`, ...Object.values(sides).map(({ title }) => title)], lines)}`
 }

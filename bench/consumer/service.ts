@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Readable } from 'node:stream'
-import type { Consumer, ConsumerRunConfig, KafkaMessage } from 'kafkajs'
+import type { Consumer, ConsumerRunConfig } from 'kafkajs'
 import { percentile } from '../../test/support/figures'
 import { now, sleep } from '../../test/support/wait'
 import { type Contender, consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
@@ -22,6 +22,9 @@ function startClock() {
   start = { ms: now(), cpu: cpuSeconds() }
 }
 
+/** A record, whose value is a string with kafka-ts, and a Buffer with the other clients. */
+type Received = { value: Buffer | string | null }
+
 function handlerFor({ delay, load, traffic }: Row) {
   const { warmUpRecords, perSecond, settleSeconds, seconds } = { ...steady, ...traffic }
   // The consumer is measured for `records` records after the first `warmUp`.
@@ -31,7 +34,7 @@ function handlerFor({ delay, load, traffic }: Row) {
   startClock()
   let handled = -warmUp
   let calls = 0
-  return async (partition: number, messages: Pick<KafkaMessage, 'value'>[]) => {
+  return async (partition: number, messages: Received[]) => {
     if (handled >= records) return
     received += messages.length
     onReceived()
@@ -91,13 +94,32 @@ async function startPlatformatic({ folder, settings }: OtherClient, { broker, gr
   stream.on('data', message => handle(message.partition, [message]))
 }
 
+async function startKafkaTs({ folder, settings }: OtherClient, { broker, groupId, topic, row }: Job) {
+  const { createKafkaClient, setTracer } = require(folder)
+  // The clock starts when the consumer has joined. `startConsumer()` resolves earlier, and no event tells of the join.
+  setTracer({
+    startActiveSpan: (module: string, method: string, _: unknown, call: () => Promise<void>) =>
+      module === 'ConsumerGroup' && method === 'join' ? call().then(startClock) : call(),
+  })
+  const handle = handlerFor(row)
+  // This client passes the records of all partitions of a fetch to one call. It has nothing like `eachMessage`.
+  async function onBatch(messages: ({ partition: number } & Received)[]) {
+    if (row.eachBatch) await handle(messages[0]!.partition, messages)
+    else for (const message of messages) await handle(message.partition, [message])
+  }
+  const [host, port] = broker.split(':')
+  const kafka = createKafkaClient({ clientId: 'kafka-ts', bootstrapServers: [{ host, port: Number(port) }] })
+  await kafka.startConsumer({ groupId, topics: [topic], fromBeginning: true, onBatch, ...settings })
+}
+
+const startOther = { confluent: startConfluent, platformatic: startPlatformatic, 'kafka-ts': startKafkaTs }
+
 const commands = {
   start({ client, ...job }: Job & { client: Client }) {
     figures = new Promise(resolve => (finish = resolve))
     // The monitor's timer would add to the CPU time of the other rows.
     if (job.row.shows.includes('longestStall')) loopDelay.enable()
-    if (typeof client === 'string') return startKafkajs(client, job)
-    return client.name === 'confluent' ? startConfluent(client, job) : startPlatformatic(client, job)
+    return typeof client === 'string' ? startKafkajs(client, job) : startOther[client.name](client, job)
   },
   disconnect: () => consumer.disconnect(),
   async untilReceived(records: number) {

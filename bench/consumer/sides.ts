@@ -1,11 +1,11 @@
 /** What `npm run bench:consumer -- --other-clients` compares. docs/benchmarks.md gives the reasons for the settings. */
 import type { ConsumerConfig, ConsumerRunConfig } from 'kafkajs'
-import { installConfluent, installPlatformatic } from '../../test/support/other-clients'
+import { installConfluent, installKafkaTs, installPlatformatic } from '../../test/support/other-clients'
 import type { Contender } from '../live/measured'
 
 /** A client other than kafkajs: the folder of its package, and the consumer options that differ from its defaults. */
 export interface OtherClient {
-  name: 'confluent' | 'platformatic'
+  name: 'confluent' | 'platformatic' | 'kafka-ts'
   folder: string
   settings?: object
 }
@@ -22,7 +22,7 @@ interface Side {
   run?: ConsumerRunConfig
 }
 
-const installers = { confluent: installConfluent, platformatic: installPlatformatic }
+const installers = { confluent: installConfluent, platformatic: installPlatformatic, 'kafka-ts': installKafkaTs }
 const other = async (name: OtherClient['name'], settings = {}) => ({ name, folder: await installers[name](), settings })
 
 /** A side for each column of the table. */
@@ -41,6 +41,7 @@ export const allSides: Record<string, Side> = {
   'confluent-tuned': { title: 'Confluent, tuned', client: () => other('confluent', tuned.confluent) },
   platformatic: { title: 'Platformatic', client: () => other('platformatic') },
   'platformatic-tuned': { title: 'Platformatic, tuned', client: () => other('platformatic', tuned.platformatic) },
+  'kafka-ts': { title: 'kafka-ts', client: () => other('kafka-ts') },
 }
 
 const tuned = {
