@@ -257,7 +257,7 @@ describe('nestjs', () => {
     expect(requests('failed')).toEqual([])
   })
 
-  test('hybrid: the port opens only after the first join, so a failed start cannot look healthy', async () => {
+  test('hybrid: the port opens only after the first join', async () => {
     const groupId = 'nestjs-slow-server'
     // This member cannot rejoin until its handler returns, and the broker waits ten minutes for it.
     const slow = clientOf(sharedKafka).consumer({ groupId, sessionTimeout: 600_000, rebalanceTimeout: 600_000 })
