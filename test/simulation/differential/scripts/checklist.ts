@@ -2,12 +2,11 @@
 // checklist. Each mistake is followed by its remedies.
 import type { AssignorOptions, PartitionsEvent } from '../../../../src'
 import type { EachBatch, EachMessage, Service } from '../../driver/service'
-import { aboveStock, after, at, below, type Expected, range, sleep, some, topic } from '../helpers'
+import { aboveStock, after, at, below, type Expected, onlyOurs, range, sleep, some, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { logsJoins, offsetsAfter, type Row, rowOf, rowsOf, withDatabase, withoutListeners } from '../stores'
 import type { Testbed } from '../testbed'
 
-const onlyOurs = (ours: number, stock: number) => stock === 0 && ours > 0
 /** Stock kafkajs may have any figure. */
 const none = below(1)
 
