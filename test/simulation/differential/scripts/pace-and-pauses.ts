@@ -9,7 +9,7 @@ import type { Setup } from '../testbed'
  * A record is late if it is 150 older than the newest one that its pod has seen. The brokers lead the partitions in turn.
  */
 const dropsLateRecords =
-  (setup: Setup, { pods = 1, partitionsConsumedConcurrently = 1 } = {}): Script =>
+  (setup: Setup, { pods = 1, partitionsConsumedConcurrently = 1, maxBytes = 10_000_000 } = {}): Script =>
   async testbed => {
     const sim = testbed({ partitions: 6, ...setup })
     for (const partition of sim.cluster.partitions)
@@ -26,14 +26,14 @@ const dropsLateRecords =
       await sleep(10_000)
       await sim.start(
         { partitionsConsumedConcurrently, eachMessage },
-        { defaultLoop: true, maxBytesPerPartition: 8000 },
+        { defaultLoop: true, maxBytesPerPartition: 8000, maxBytes },
       )
     }
     await sleep(20_000)
     sim.fill(50, { batches: 20, size: 100 })
     await sim.until(() => sim.unhandled === 0)
     sim.check('late', late, setup.difference ? onlyOurs : 0)
-    sim.expect({ handled: 6000 })
+    sim.expect({ handled: 1000 * sim.cluster.partitions.length })
   }
 
 /** A new pod pauses for a moment after `run()`, while the old pod is in long calls. */
@@ -63,6 +63,11 @@ export default {
   'field: with a plain assigner and two workers, partitions of different brokers drift apart': dropsLateRecords(
     { assigner: 'sticky', brokers: 3, difference: 'lowest partitions' },
     { pods: 3, partitionsConsumedConcurrently: 2 },
+  ),
+  // One pod gets three partitions of a broker, which exceed `maxBytes`. Round robin gives no pod more than two.
+  'field: with a plain assigner and one worker, partitions drift apart if they exceed maxBytes': dropsLateRecords(
+    { assigner: 'sticky', brokers: 3, partitions: 18, difference: 'lowest partitions' },
+    { pods: 4, maxBytes: 20_000 },
   ),
   'field: a new pod that asks paused() stays paused': startsPaused(true, { difference: 'rebalance' }),
   'field: a new pod that asks paused() resumes with a plain assigner': startsPaused(true, { assigner: 'sticky' }),
