@@ -1,13 +1,15 @@
-import { type Consumer, consumerOf } from './consumer'
-import type { HandOverResult } from './group/hand-over/hand-over'
-import { type ConsumerStatus, notStarted } from './health/status'
+import { type Consumer, consumerOf } from './consumer/consumer'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
-import { invalidOption, validateAgainst } from './option-checks'
-import { type AssignorOptions, defaultHandOverMs, milliseconds, validateOptions } from './options'
-import { partitionsByTopic } from './partition-lists'
+import type { AssignorOptions } from './options'
+import { defaultHandOverMs } from './options/defaults'
+import { validateOptions } from './options/validate'
 import { isSticky } from './planner'
 import { listsOf } from './planner/input/claims'
+import { partitionsByTopic } from './planner/partition-lists'
 import type { Strategy } from './planner/types'
+import type { HandOverResult } from './report/status'
+import { type ConsumerStatus, notStarted } from './report/status'
+import { invalidOption, milliseconds, validateAgainst } from './support/option-checks'
 
 /** The argument of `handOver()`. */
 export interface HandOverOptions {

@@ -7,10 +7,6 @@ export {
   roundRobinAssignor,
   stickyAssignor,
 } from './assignors'
-export { type ErrorCode, StickyAssignorError } from './errors'
-export type { HandOverResult } from './group/hand-over/hand-over'
-export type { MemberState } from './group/membership'
-export type { ConsumerStatus } from './health/status'
 export type {
   AssignorOptions,
   PartitionsCallback,
@@ -18,7 +14,7 @@ export type {
   WarmUpCallback,
   WarmUpEvent,
 } from './options'
-export type { PartitionsByTopic } from './partition-lists'
+export type { PartitionsByTopic } from './planner/partition-lists'
 export type { FieldsFirstLogger, LogFields } from './report/log-lines'
 export type {
   ConsumerLabels,
@@ -32,4 +28,6 @@ export type {
   Role,
   UnreadableMember,
 } from './report/rebalance-report'
+export type { ConsumerStatus, HandOverResult, MemberState } from './report/status'
 export type { StormLimits } from './report/storm-watch'
+export { type ErrorCode, StickyAssignorError } from './support/errors'

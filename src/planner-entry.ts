@@ -1,4 +1,5 @@
 /** Entry point `kafkajs-sticky-assignor/planner`: the planner without kafkajs. It also runs in browsers. */
-export { type ErrorCode, StickyAssignorError } from './errors'
+
 export { plan } from './planner'
 export type * from './planner/types'
+export { type ErrorCode, StickyAssignorError } from './support/errors'

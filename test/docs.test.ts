@@ -4,14 +4,15 @@ import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
 import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
-import { ReportedGroup } from '../src/group/testing/reported-group'
-import { notStarted } from '../src/health/status'
-import { isPlainByDefault } from '../src/modes/fallback'
-import { memberOptions, ownLoopOptions } from '../src/options'
+import { isPlainByDefault } from '../src/consumer/fallback'
+import { ReportedGroup } from '../src/loop/group/testing/reported-group'
+import { ownLoopOptions } from '../src/options'
+import { memberOptions } from '../src/options/defaults'
 import type { Strategy } from '../src/planner/types'
 import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
-import { now } from '../src/timing'
+import { notStarted } from '../src/report/status'
+import { now } from '../src/support/timing'
 import { projectFiles } from './support/project-files'
 import { root } from './support/root'
 
@@ -40,7 +41,7 @@ const registry = new client.Registry()
 const metrics = prometheusMetrics({ client, registry })
 const metricNames = registry.getMetricsAsArray().map(({ name }) => name)
 
-const options = found(source('options.ts'), /^ {2}readonly (\w+)\?:/gm)
+const options = found(source('options/index.ts'), /^ {2}readonly (\w+)\?:/gm)
 
 test('every option has a section in docs/api.md that starts with its default, and nothing else has', () => {
   expect(options).toContain('keepKafkaJSLoop')
@@ -94,8 +95,8 @@ test('every export is named in docs/api.md, docs/reports.md or docs/planner.md',
 
 test('the tables of docs/api.md have the error codes, the outcomes of handOver() and the fields of status()', () => {
   const named = (heading: string) => column(api, heading).sort()
-  expect(named('Errors')).toEqual(found(source('errors.ts'), /'(STICKY_\w+)'/g))
-  const [outcomes] = found(source('group/hand-over/hand-over.ts'), /readonly outcome:(.*?)\/\*/gs)
+  expect(named('Errors')).toEqual(found(source('support/errors.ts'), /'(STICKY_\w+)'/g))
+  const [outcomes] = found(source('report/status.ts'), /readonly outcome:(.*?)\/\*/gs)
   expect(named('`assignor.handOver()`')).toEqual(found(outcomes!, /'(.+?)'/g))
   expect(named('`assignor.status()`')).toEqual(Object.keys(notStarted).sort())
 })

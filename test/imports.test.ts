@@ -40,7 +40,7 @@ const importsOf = (file: string) =>
 test('every source file has a place in the table, and every place has a file', () => {
   expect(files.filter(file => !placeOf(file))).toEqual([])
   expect(new Set(files.map(placeOf))).toEqual(new Set(placesByRow.flat()))
-  expect(importsOf('assignors.ts')).toContain('consumer.ts')
+  expect(importsOf('assignors.ts')).toContain('consumer/consumer.ts')
 })
 
 test.each(rows)('$places imports only what the table allows, which is above it', ({ places, above, mayImport }) => {

@@ -18,16 +18,19 @@ const page = read('docs/troubleshooting.md')
 /** The page writes a duration as "… s". In the source, the unit is a part of the placeholder. */
 const withoutUnits = (text: string) => text.replaceAll('… s', '…')
 
-test('the table for a stalled partition has every reason of progress.ts, and no other', () => {
+test('the table for a stalled partition has every reason of obstacles.ts, and no other', () => {
   const table = page.split('### One partition is stalled\n')[1]!.split('\n#')[0]!
   const listed = [...table.matchAll(/^\| `(.+?)` \|/gm)].map(([, reason]) => reason)
-  expect(listed.sort()).toEqual(phrasesOf('src/records/handling/progress.ts').sort())
+  expect(listed.sort()).toEqual(phrasesOf('src/loop/records/handling/obstacles.ts').sort())
 })
 
-test.each(['stalls.ts', 'health.ts', 'status.ts'])('the page has every reason of src/health/%s', file => {
-  const reasons = phrasesOf(`src/health/${file}`).filter(phrase => !phrase.includes('This reason is logged once'))
-  expect(reasons).not.toEqual([])
-  // A leading placeholder stands for a name, for which the page may give an example.
-  const missing = reasons.filter(reason => !withoutUnits(page).includes(withoutUnits(reason).replace(/^… /, '')))
-  expect(missing).toEqual([])
-})
+test.each(['loop/health/stalls.ts', 'loop/health/health.ts', 'report/status.ts'])(
+  'the page has every reason of %s',
+  file => {
+    const reasons = phrasesOf(`src/${file}`).filter(phrase => !phrase.includes('This reason is logged once'))
+    expect(reasons).not.toEqual([])
+    // A leading placeholder stands for a name, for which the page may give an example.
+    const missing = reasons.filter(reason => !withoutUnits(page).includes(withoutUnits(reason).replace(/^… /, '')))
+    expect(missing).toEqual([])
+  },
+)

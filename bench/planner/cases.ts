@@ -1,7 +1,7 @@
 /** The groups on which `npm run bench:planner` times the planners. Most start balanced, then members leave or join. */
 
-import { partitionsByTopic } from '../../src/partition-lists'
 import { plan } from '../../src/planner'
+import { partitionsByTopic } from '../../src/planner/partition-lists'
 import { createRandom } from '../../test/simulation/runtime/random'
 
 interface Change {

@@ -1,7 +1,7 @@
 /** Tests `status().stalledMs` with a handler that throws. The simulation's scripts/alerts.ts has the long cases. */
 import { expect, test } from '@jest/globals'
 import { cooperativeStickyAssignor } from '../../src'
-import { minStallMs } from '../../src/health/stalls'
+import { minStallMs } from '../../src/loop/health/stalls'
 import { clientOf } from '../../test/support/broker-view'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'

@@ -1,6 +1,6 @@
 /** Tells what has happened to a live group between two of the server's snapshots. */
 
-import { namesOf } from '../../src/partition-lists'
+import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { enumerate } from './scenario'

@@ -1,10 +1,10 @@
 /** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
 
-import { StickyAssignorError } from '../../src/errors'
-import { namesOf } from '../../src/partition-lists'
 import { append } from '../../src/planner/input/numbered-group'
+import { namesOf } from '../../src/planner/partition-lists'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { canonicalPartitions } from '../../src/protocol/canonical'
+import { StickyAssignorError } from '../../src/support/errors'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
 import type { Consumer, Scenario, Service, Step, Topic } from './scenario'
 import { deployTo, partitionsOf, servicesOf } from './scenario'

@@ -1,6 +1,6 @@
 /** Functions on the server's snapshots of a live group: who is in one, and converting one to a scenario. */
 
-import { namesOf } from '../../src/partition-lists'
+import { namesOf } from '../../src/planner/partition-lists'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import type { Scenario, Topic } from './scenario'
 

@@ -1,6 +1,6 @@
 /** The entry point of live.html, served by `lab --group`. It shows a real group's assignment and logs its changes. */
 
-import { namesOf } from '../../src/partition-lists'
+import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import { type Change, changeBetween, isBetweenRounds } from '../model/changes'

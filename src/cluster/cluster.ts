@@ -1,18 +1,8 @@
-import { Condition, now, whileOverdue, within } from '../timing'
+import { Condition, now, whileOverdue, within } from '../support/timing'
+import { legalName, topicErrors } from './codes'
+import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from './connection'
 import { Backoff, backoffMs, connectionClosed, kindOf, typeOf } from './failures'
-import {
-  type Address,
-  type Broker,
-  type Connect,
-  type Connection,
-  type ConnectionOptions,
-  legalName,
-  type MetadataResponse,
-  type PartitionMetadata,
-  type Request,
-  type RequestKind,
-  topicErrors,
-} from './requests'
+import type { Address, Broker, MetadataResponse, PartitionMetadata } from './requests'
 
 /** A broker that is silent for this long may be frozen, so `sendToAny` sends the request to a second broker too. */
 const hedgeMs = 500

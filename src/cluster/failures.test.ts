@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
-import { useFakeTimers } from '../group/testing/fake-timers'
+import { useFakeTimers } from '../loop/group/testing/fake-timers'
 import { Backoff, backoffMs, deniedMs, kindOf, maxBackoffMs, minBackoffMs } from './failures'
 
 const errors = require('kafkajs/src/errors')

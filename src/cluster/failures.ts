@@ -1,4 +1,4 @@
-import { now } from '../timing'
+import { now } from '../support/timing'
 
 /**
  * The kind of a failure decides whether and how a failed request is retried (see docs/operations.md):
@@ -36,7 +36,7 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
   [/\b(EMFILE|ENFILE|ENOMEM)\b/, 'retriable'],
   // UNKNOWN can be temporary: the coordinator responds with it when a write to `__consumer_offsets` has failed.
   [/\b(UNKNOWN|REPLICA_NOT_AVAILABLE|BROKER_NOT_AVAILABLE|OFFSET_OUT_OF_RANGE)\b/, 'retriable'],
-  // These errors make `Member` (src/group/member.ts) rejoin the group, after which a retry can succeed.
+  // These errors make `Member` (src/loop/group/member.ts) rejoin the group, after which a retry can succeed.
   [/REBALANCE_IN_PROGRESS|ILLEGAL_GENERATION|UNKNOWN_MEMBER_ID|INCONSISTENT_GROUP_PROTOCOL/, 'retriable'],
 ]
 

@@ -1,6 +1,6 @@
 import type { GroupConfig } from '../cluster/requests'
-import { describeValue, invalidOption } from '../option-checks'
-import { maxDelayMs } from '../timing'
+import { describeValue, invalidOption } from '../support/option-checks'
+import { maxDelayMs } from '../support/timing'
 import type { KafkaJSCluster, Runner } from './internals'
 
 // kafkajs does not check its options, and applications pass them straight from environment variables: as strings, or as

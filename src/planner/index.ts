@@ -1,5 +1,5 @@
-import { StickyAssignorError } from '../errors'
-import { describeValue } from '../option-checks'
+import { StickyAssignorError } from '../support/errors'
+import { describeValue } from '../support/option-checks'
 import { type AnyRequest, type Input, readInput } from './input'
 import type { Claims } from './input/claims'
 import type { NumberedGroup } from './input/numbered-group'

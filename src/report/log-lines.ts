@@ -1,7 +1,7 @@
-import { sizeOf } from '../partition-lists'
+import { sizeOf } from '../planner/partition-lists'
 import type { PartitionList } from '../planner/types'
 import { stockName } from '../protocol'
-import { now } from '../timing'
+import { now } from '../support/timing'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 import { counted, describePartitions } from './wording'
 

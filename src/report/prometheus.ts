@@ -1,5 +1,5 @@
-import { type Check, hasMethods, validateAgainst } from '../option-checks'
-import { type PartitionsByTopic, sizeOf } from '../partition-lists'
+import { type PartitionsByTopic, sizeOf } from '../planner/partition-lists'
+import { type Check, hasMethods, validateAgainst } from '../support/option-checks'
 import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from './rebalance-report'
 
 type Labels = object

@@ -1,4 +1,4 @@
-import type { PartitionsByTopic } from '../partition-lists'
+import type { PartitionsByTopic } from '../planner/partition-lists'
 import type { PlanReport, RejectedClaims } from '../planner/types'
 
 /** Who computed the assignment: this member (`leader`), another member (`follower`), or the broker. */

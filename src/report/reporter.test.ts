@@ -1,9 +1,9 @@
 import { channel } from 'node:diagnostics_channel'
 import { beforeEach, expect, jest, test } from '@jest/globals'
-import { ReportedGroup } from '../group/testing/reported-group'
+import { ReportedGroup } from '../loop/group/testing/reported-group'
 import type { AssignorOptions } from '../options'
 import { stockName } from '../protocol'
-import { timers } from '../timing'
+import { timers } from '../support/timing'
 import type { Round } from './reporter'
 
 const memberId = (n: number) => `orders-${n}-2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b`

@@ -1,4 +1,4 @@
-import { namesOf } from '../partition-lists'
+import { namesOf } from '../planner/partition-lists'
 import type { LogLine } from './log-lines'
 import type { RebalanceReport } from './rebalance-report'
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { KafkaConfig, SASLOptions } from 'kafkajs'
-import { parseSwitch } from '../option-checks'
+import { parseSwitch } from '../support/option-checks'
 import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
 import { isAddress, loadConfig } from './config-file'
 import { errorName } from './error-names'

@@ -1,5 +1,5 @@
 /** Readers that validate JSON input. Each error names the field, the expected value and the actual value. */
-import { StickyAssignorError } from '../errors'
+import { StickyAssignorError } from '../support/errors'
 
 /** Returns `value` if it is valid, and throws otherwise. `field` is the value's path, empty for the whole request. */
 export type Reader<T> = (value: unknown, field: string) => T

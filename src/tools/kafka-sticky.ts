@@ -3,11 +3,12 @@
  * equal subscriptions, without racks and without conflicting claims, and is tested against assignments recorded from
  * Kafka.
  */
-import { StickyAssignorError } from '../errors'
+
 import { type Claims, nobody } from '../planner/input/claims'
 import { type NumberedGroup, topicsByPartition } from '../planner/input/numbered-group'
 import type { Racks } from '../planner/input/racks'
 import { forEach, type Work } from '../planner/work'
+import { StickyAssignorError } from '../support/errors'
 
 /**
  * Every member gets the same number of partitions, and some members get one more if the division leaves a remainder.

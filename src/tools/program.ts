@@ -1,4 +1,4 @@
-import { StickyAssignorError } from '../errors'
+import { StickyAssignorError } from '../support/errors'
 import { checkCommand as check } from './check'
 import { type Command, CommandError, InputError, type Io, UsageError, write } from './command'
 import { inspectCommand as inspect } from './inspect'

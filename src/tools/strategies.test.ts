@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { namesOf, partitionsByTopic } from '../partition-lists'
+import { namesOf, partitionsByTopic } from '../planner/partition-lists'
 import { goldenRows } from '../planner/testing/golden'
 import type { Plan, PlanMember } from '../planner/types'
 import { planAny, type ToolRequest } from './strategies'

@@ -13,7 +13,7 @@ import { Tests } from './tests'
 const options = {
   seed: { type: 'string', default: '1' },
   count: { type: 'string', default: '100' },
-  files: { type: 'string', default: '^src/(group|records)/' },
+  files: { type: 'string', default: '^src/(assignment|loop/group|loop/records)/' },
   only: { type: 'string', default: '' },
   again: { type: 'string' },
   tests: { type: 'string', default: '' },

@@ -1,4 +1,4 @@
-// Gives a process's stock kafkajs clients src/kafkajs/workarounds/idle-queues.ts, which saves much of the
+// Gives a process's stock kafkajs clients src/loop/workarounds/idle-queues.ts, which saves much of the
 // tests' CPU time. Members never load this file, because a stock member has to stay stock.
 const { prototype } = require('kafkajs/src/network/requestQueue')
 const schedule = prototype.scheduleCheckPendingRequests

@@ -39,7 +39,7 @@ function containerFor(script: string): string[] {
 
 /** Returns what the keepers have said: "kept" for a state file, and for a search the number of dead processes. */
 async function asRoot(script: string): Promise<string> {
-  const env = { ...process.env, KEEPER: readFileSync(compile('src/group/testing/state-file-keeper.ts'), 'utf8') }
+  const env = { ...process.env, KEEPER: readFileSync(compile('src/loop/group/testing/state-file-keeper.ts'), 'utf8') }
   return (await promisify(execFile)('docker', containerFor(script), { env })).stdout
 }
 

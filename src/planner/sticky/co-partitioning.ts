@@ -1,4 +1,4 @@
-import { maxOf } from '../../lists'
+import { maxOf } from '../../support/lists'
 import type { Input } from '../input'
 import { isWithheld, listsOf } from '../input/claims'
 import { append, partitionsOf } from '../input/numbered-group'

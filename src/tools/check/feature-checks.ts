@@ -1,6 +1,6 @@
 /** The feature checks that run after scaling.ts. Each begins with the members that the previous check left running. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { defaultHandOverMs } from '../../options'
+import { defaultHandOverMs } from '../../options/defaults'
 import { counted } from '../../report/wording'
 import type { GroupConnection } from '../cluster/connection'
 import { type Finding, fails, tooFewPartitions, tooLate, works } from './findings'

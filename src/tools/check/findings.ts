@@ -1,5 +1,5 @@
 import { isHangUp, isMembershipLost, isRebalancing, kindOf } from '../../cluster/failures'
-import { maxOf } from '../../lists'
+import { maxOf } from '../../support/lists'
 import { rootCause } from '../cluster/failure'
 import { kafkaErrorsIn } from '../error-names'
 import { TimedOut } from './time-limit'

@@ -1,5 +1,5 @@
 import type { AssignorOptions, GroupPlanReport } from '../../index'
-import { maxOf, minOf } from '../../lists'
+import { maxOf, minOf } from '../../support/lists'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'
 import { CheckMember } from './member'

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { legalName } from '../../cluster/requests'
+import { legalName } from '../../cluster/codes'
 import { type Command, invalidFlag, parseFlags, UsageError } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { printable } from '../printable'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { after, never, pass, timed, useFakeTimers } from '../../group/testing/fake-timers'
+import { after, never, pass, timed, useFakeTimers } from '../../loop/group/testing/fake-timers'
 import { refuse } from '../testing/fake-broker'
 import { handOver } from './feature-checks'
 import { type Finding, failsWith, twoOwners } from './findings'

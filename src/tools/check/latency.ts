@@ -1,9 +1,10 @@
 /** Keeps `check` from blaming a feature for a slow network link, or for a broker that has stopped answering. */
 
+import { coordinatorTypes } from '../../cluster/codes'
 import { typeOf } from '../../cluster/failures'
-import { type Broker, coordinatorTypes } from '../../cluster/requests'
-import type { Coordinator } from '../../group/coordinator'
-import { now, within } from '../../timing'
+import type { Broker } from '../../cluster/requests'
+import type { Coordinator } from '../../loop/group/coordinator'
+import { now, within } from '../../support/timing'
 import { type Finding, untested } from './findings'
 
 export const moveCloser = 'run check closer to the cluster'

@@ -9,7 +9,7 @@ import {
   type PartitionsEvent,
   type RebalanceReport,
 } from '../../index'
-import { defaultTakeOverTimeoutMs } from '../../options'
+import { defaultTakeOverTimeoutMs } from '../../options/defaults'
 import { loadKafkajs } from '../cluster/connection'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'

@@ -1,7 +1,7 @@
 /** Makes sure that `check` joins and deletes no group that somebody needs. */
 import { typeOf } from '../../cluster/failures'
 import type { Broker } from '../../cluster/requests'
-import { now } from '../../timing'
+import { now } from '../../support/timing'
 import type { GroupConnection } from '../cluster/connection'
 import { describeWhenStable } from '../cluster/live-group'
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { now } from '../../timing'
+import { now } from '../../support/timing'
 
 const pollMs = 20
 

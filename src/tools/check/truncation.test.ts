@@ -1,5 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { type Broker, errorCodes, type Request } from '../../cluster/requests'
+import { errorCodes } from '../../cluster/codes'
+import type { Request } from '../../cluster/connection'
+import type { Broker } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
 import { earliest, findEpochEnd } from './truncation'
 

@@ -1,5 +1,7 @@
+import { errorOf } from '../../cluster/by-topic'
+import { isolationLevels } from '../../cluster/codes'
 import { isTransient } from '../../cluster/failures'
-import { type Address, type Broker, errorOf, isolationLevels, type PartitionResults } from '../../cluster/requests'
+import type { Address, Broker, PartitionResults } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
 import { CommandError } from '../command'
 import { conclusive, type Finding, fails, failsWith, untested, works } from './findings'

@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import { KafkaJSConnectionError } from 'kafkajs'
 import { Cluster } from '../../cluster/cluster'
 import type { Broker, MetadataResponse } from '../../cluster/requests'
-import { Coordinator } from '../../group/coordinator'
+import { Coordinator } from '../../loop/group/coordinator'
 import { fakeCluster, groupOf, inspect, inspectJson, refuse } from '../testing/fake-broker'
 import { run } from '../testing/run'
 

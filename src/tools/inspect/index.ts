@@ -1,5 +1,5 @@
 import { readFile, writeFile } from 'node:fs/promises'
-import { StickyAssignorError } from '../../errors'
+import { StickyAssignorError } from '../../support/errors'
 import { GroupConnection } from '../cluster/connection'
 import { readGroup } from '../cluster/live-group'
 import { type Command, CommandError, InputError, oneOf, parseFlags, UsageError, write } from '../command'

@@ -1,6 +1,6 @@
-import { maxOf } from '../../lists'
-import { type PartitionsByTopic, sizeOf } from '../../partition-lists'
+import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import { counted, describePartitions } from '../../report/wording'
+import { maxOf } from '../../support/lists'
 import { printable } from '../printable'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { WhatIf } from './what-if'

@@ -1,4 +1,4 @@
-import { describeError, StickyAssignorError } from '../../errors'
+import { describeError, StickyAssignorError } from '../../support/errors'
 import { type Command, type Io, parseFlags, write } from '../command'
 import { printableJson } from '../printable'
 import { planFromJson } from './plan-request'

@@ -1,4 +1,4 @@
-import { partitionsByTopic, sizeOf } from '../../partition-lists'
+import { partitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import type { PartitionList } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
 import { parseJson } from '../fields'

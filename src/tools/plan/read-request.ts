@@ -1,6 +1,6 @@
-import { firstDuplicate } from '../../lists'
 import type { PlanMember } from '../../planner/types'
 import { claimsOf, decodeSubscription, describeProblem, NameTable } from '../../protocol'
+import { firstDuplicate } from '../../support/lists'
 import * as json from '../fields'
 import { strategies } from '../strategies'
 

@@ -1,6 +1,6 @@
 // Checks that nothing of a partition outlives it, by walking the objects that each consume loop can still reach.
-import type { ConsumeLoop } from '../../../src/records/consume-loop'
-import type { PartitionState } from '../../../src/records/partition-state'
+import type { ConsumeLoop } from '../../../src/loop/records/consume-loop'
+import type { PartitionState } from '../../../src/loop/records/partition-state'
 import type { Process } from '../runtime/clock'
 
 /** The objects through which the walk would get out of the package, and into kafkajs and the simulation. */

@@ -1,7 +1,7 @@
 // Runs a task in this process: a scenario, or a differential test, which compares this package with stock kafkajs.
 // Importing this file replaces the process' timers with the virtual clock.
 import { subscribe } from 'node:diagnostics_channel'
-import { writeSync } from 'node:fs'
+import { realpathSync, writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
@@ -28,7 +28,10 @@ export function modulesOf(module: string): Modules {
 /** Runs one task against the build of the package in the folder `module`. */
 export function execute(task: Task, module: string, outputs: Outputs = {}): Promise<Result> {
   const modules = modulesOf(module)
-  watchLoops(require(resolve(module, 'dist/records/consume-loop.js')).ConsumeLoop, runningProcess)
+  // Another build may keep the file in another folder.
+  const dist = realpathSync(resolve(module, 'dist'))
+  const isLoop = (file: string) => file.startsWith(dist) && file.endsWith('/consume-loop.js')
+  watchLoops(require(Object.keys(require.cache).find(isLoop)!).ConsumeLoop, runningProcess)
   const copy = structuredClone(task)
   return 'steps' in copy ? runScenario(copy, modules, outputs) : runDifferential(copy, modules, outputs)
 }

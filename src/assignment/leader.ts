@@ -1,0 +1,285 @@
+import { tracingChannel } from 'node:diagnostics_channel'
+import type { Cluster } from '../cluster/cluster'
+import { topicErrors } from '../cluster/codes'
+import { kindOf } from '../cluster/failures'
+import type { GroupMember, MemberAssignment } from '../cluster/requests'
+import type { Coordinator } from '../loop/group/coordinator'
+import type { AssignorOptions } from '../options'
+import { isSticky, planBy, planInSlices } from '../planner'
+import { partitionsWhere } from '../planner/partition-lists'
+import { roundRobin } from '../planner/roundrobin'
+import type { Plan, PlanMember, Strategy, TopicSpec } from '../planner/types'
+import { runInSlices, type Work } from '../planner/work'
+import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, NameTable } from '../protocol'
+import { list } from '../report/log-lines'
+import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
+import type { Reporter } from '../report/reporter'
+import { describeError } from '../support/errors'
+import { now, timers, yieldToEventLoop } from '../support/timing'
+import { changesSince, type PlannedGroup, plannedGroup } from './changes'
+import type { Gains } from './gains'
+import { LastOwners, type MemberHistory } from './owners'
+import { type Subscription, toBuffer } from './subscription'
+import { type MetadataSource, type TopicRacks, type TopicStates, withoutRacks } from './topics'
+import { UnitWarnings } from './units'
+
+/** Publishes the start and end of each plan, from which a tracer can build a span. */
+const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
+
+/** For how long the leader remembers the assignment of a static member that has left the group. */
+export const maxAbsenceMs = 3_600_000
+
+const topicProblems: Readonly<Record<number, string>> = {
+  [topicErrors.unknown]: 'does not exist',
+  [topicErrors.invalid]: 'invalid name',
+  [topicErrors.unauthorized]: 'not authorized',
+  [topicErrors.leaderNotAvailable]: 'being created',
+}
+
+export interface GroupPlan {
+  readonly assignments: MemberAssignment[]
+  /** Statistics for logs and metrics. Null if the plan comes from `noPlan`. */
+  readonly report: GroupPlanReport | null
+  /** The topic metadata that the plan used, so that `TopicWatch` can detect changes. Null for an unavailable topic. */
+  readonly topics: ReadonlyMap<string, TopicRacks | null>
+  /** Makes the leader remember this plan. Call it after a successful SyncGroup, as only then is the plan in effect. */
+  accepted(): void
+}
+
+export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
+  assignments: members.map(({ memberId }) => entryOf(memberId, { partitions: [] })),
+  report: null,
+  topics: new Map(),
+  accepted() {},
+})
+
+interface Remembered {
+  readonly claims: Pick<PlanMember, 'released' | 'generation'>
+  /** When the first plan without this static member took effect, by `now()`. */
+  absentSince?: number
+}
+
+/** Plans for the whole group while this consumer is its leader. */
+export class Leader {
+  private options: AssignorOptions = {}
+  /** The members and topics of the last plan that took effect; null if none has since this member became the leader. */
+  private last: PlannedGroup | null = null
+  private owners = new LastOwners()
+  /**
+   * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown
+   * topic", the leader plans with these older metadata, so that its partitions stay assigned. Null for a missing topic.
+   */
+  private knownTopics: GroupPlan['topics'] = new Map()
+  private readonly unitWarnings: UnitWarnings
+  /** The members whose subscription was malformed in the previous plan, so that a lasting problem is logged once. */
+  private unreadable = new Set<string>()
+  /**
+   * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a
+   * restart), and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
+   */
+  private readonly remembered = new Map<string, Remembered>()
+
+  constructor(
+    private readonly topics: { read(topics: Iterable<string>, via?: MetadataSource): Promise<TopicStates> },
+    private readonly coordinator: Pick<Coordinator, 'groupId' | 'generation'>,
+    private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
+    private readonly cluster: Pick<Cluster, 'wasAdded'>,
+    private readonly gains: Pick<Gains, 'isNew'>,
+    private readonly subscription: Pick<Subscription, 'strategies'>,
+  ) {
+    this.unitWarnings = new UnitWarnings(reporter)
+  }
+
+  configure(options: AssignorOptions): void {
+    this.options = options
+  }
+
+  get evenTopics(): boolean | undefined {
+    return this.options.evenTopics
+  }
+
+  /**
+   * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. A malformed
+   * subscription never causes an exception, because the same bytes would crash each new leader in turn. After any other
+   * error the result is null, and the caller has to start another round.
+   *
+   * @param previous the leader and the protocol of this member's previous round, as far as they are known
+   * @param round the generation and the coordinator connection of the current round. Needed only if kafkajs has sent
+   * the JoinGroup, because `Coordinator` then knows neither.
+   */
+  async plan(
+    strategy: Strategy,
+    members: readonly GroupMember[],
+    previous: { readonly leaderId?: string; readonly protocol: string | null } = { protocol: strategy },
+    round?: { readonly generation: number; readonly via: MetadataSource | undefined },
+  ): Promise<GroupPlan | null> {
+    const start = timers.now()
+    const logFailure = (error: unknown, consequence: string) =>
+      this.reporter.error(
+        'plan-failed',
+        { strategy, error: describeError(error) },
+        `Computing the assignment failed; ${consequence}`,
+      )
+    try {
+      const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
+      this.warnOfMembers(group.unreadable)
+      const topics = new Map(await this.readTopics(group.topics, round?.via))
+      const racksMatter = group.members.some(({ rackId }) => rackId)
+      const specs = Object.create(null) as Record<string, TopicSpec>
+      for (const [topic, racks] of topics) {
+        if (racks) specs[topic] = racksMatter ? racks : racks.length
+        // If no member has a rack id, drop the racks of the replicas. The plan then depends only on partition counts,
+        // and a replica that moves to another rack causes no rebalance.
+        if (racks && !racksMatter) topics.set(topic, withoutRacks(racks.length))
+      }
+      const request = { strategy, topics: specs, members: group.members, evenTopics: this.evenTopics }
+      const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
+      const current = plannedGroup(request)
+      let planFailed = false
+      const planning = planChannel.tracePromise(() => planInSlices(request, yieldToEventLoop), trace)
+      const plan = await planning.catch(error => {
+        planFailed = true
+        logFailure(error, 'round robin is used instead')
+        return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
+      })
+      // Under kafkajs' protocol, even an assignor that rejects `coPartitioned` makes sticky plans.
+      if (isSticky(strategy) && this.subscription.strategies.some(isSticky))
+        this.unitWarnings.check(request, previous.protocol)
+      const { generation } = round ?? this.coordinator
+      const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
+      const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
+      const { moved: _, ...planReport } = plan.report
+      return {
+        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
+        report: {
+          ...planReport,
+          ...ownerChanges,
+          planMs: timers.now() - start,
+          planFailed,
+          unreadableMembers: group.unreadable,
+          ...changesSince(this.last, current, previous.leaderId),
+        },
+        topics,
+        accepted: () => {
+          this.last = current
+          this.owners = owners
+          this.remember(strategy, plan, generation, group.members)
+        },
+      }
+    } catch (error) {
+      if (kindOf(error) !== 'fatal') throw error
+      logFailure(error, 'the leader starts another rebalance')
+      return null
+    }
+  }
+
+  private remember(strategy: Strategy, plan: Plan, generation: number, members: readonly PlanMember[]): void {
+    // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader
+    // remembers every member's assignment, to count the moves of the next plan.
+    const remembersAll = strategy === 'range' || strategy === 'roundrobin'
+    if (remembersAll) this.remembered.clear()
+    // The members that are present get a new entry below.
+    for (const [id, entry] of this.remembered) {
+      entry.absentSince ??= now()
+      if (now() - entry.absentSince > maxAbsenceMs) this.remembered.delete(id)
+    }
+    for (const { instanceId, memberId } of members)
+      if (remembersAll || instanceId)
+        this.remembered.set(instanceId ?? memberId, { claims: { released: plan.assignment(memberId), generation } })
+      else this.remembered.delete(memberId)
+  }
+
+  /** Called after each round, whichever member has led it. */
+  roundEnded(protocol: string): void {
+    this.unitWarnings.roundEnded(protocol)
+  }
+
+  /** Called when another member is the leader. Forgets this member's last plan, which is outdated from then on. */
+  follow(): void {
+    this.last = null
+    this.owners = new LastOwners()
+    this.remembered.clear()
+  }
+
+  /**
+   * Decodes the subscriptions. A malformed subscription affects only the member that sent it: that member counts as
+   * owning no partitions, or, if even its topics are unreadable, gets none.
+   */
+  private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
+    const names = new NameTable()
+    const unreadable: UnreadableMember[] = []
+    const members: MemberHistory[] = []
+    const allTopics = new Set<string>()
+    for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
+      const subscription = decodeSubscription(memberMetadata, names)
+      const { topics, rackId } = subscription
+      const { problem, ...claims } = claimsOf(subscription, strategy, names)
+      // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
+      if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
+      if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
+      // A member that sent no generation has not said what it owned, so the planner gets its `remembered` assignment.
+      const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)?.claims
+      const lastGeneration = subscription.generationId ?? claims.generation
+      const history = { lastGeneration, ...(remembered && { ...remembered, isRemembered: true }) }
+      members.push({ memberId, topics, ...claims, instanceId, rackId, ...history })
+      yield
+    }
+    return { members, unreadable, topics: allTopics }
+  }
+
+  private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
+    const entries: MemberAssignment[] = []
+    const waiting = new Set(plan.report.handOver?.waiting)
+    const leaving = new Set(plan.report.handOver?.leaving)
+    const warmingFor = (plan.report.handOver?.warming ?? []).flatMap(memberId => plan.incoming(memberId))
+    const succeeded = new Set(
+      warmingFor.filter(each => !each.isRevoked && leaving.has(each.from)).map(each => each.from),
+    )
+    for (const memberId of plan.memberIds) {
+      const assigned = plan.assignment(memberId)
+      // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
+      // the start. Under `sticky` the list stays empty, as some clients would mistake it for their own partitions.
+      const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
+        this.cluster.wasAdded(topic, id),
+      )
+      const roles = {
+        waiting: waiting.has(memberId),
+        leaving: leaving.has(memberId),
+        hasSuccessor: succeeded.has(memberId),
+      }
+      entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
+      yield
+    }
+    return entries
+  }
+
+  private async readTopics(names: ReadonlySet<string>, via?: MetadataSource): Promise<GroupPlan['topics']> {
+    const { found, failed } = await this.topics.read(names, via)
+    const before = this.knownTopics
+    const olderOf = (topic: string) => (failed.get(topic) === topicErrors.unknown ? null : before.get(topic))
+    this.knownTopics = new Map([...names].map(topic => [topic, found.get(topic) ?? olderOf(topic) ?? null]))
+    const newlyMissing = [...failed]
+      .filter(([topic]) => !this.knownTopics.get(topic) && before.get(topic) !== null)
+      .map(([topic, code]) => `${topic.slice(0, 249)} (${topicProblems[code] ?? `error code ${code}`})`)
+    const message = 'Some subscribed topics are unavailable; only the other topics are assigned'
+    if (newlyMissing.length > 0) this.reporter.warn('topics-missing', { topics: list(newlyMissing) }, message)
+    return this.knownTopics
+  }
+
+  private warnOfMembers(unreadable: readonly UnreadableMember[]): void {
+    for (const { memberId, reason, topicsKnown } of unreadable.filter(each => !this.unreadable.has(each.memberId)))
+      this.reporter.warn(
+        'member-unreadable',
+        { memberId, reason },
+        topicsKnown
+          ? `Member ${memberId} sent a partly malformed subscription (${reason}); that part is ignored`
+          : `Member ${memberId} sent a malformed subscription (${reason}); it gets no partitions`,
+      )
+    this.unreadable = new Set(unreadable.map(({ memberId }) => memberId))
+  }
+}
+
+/** Encodes one member's assignment. An empty one is encoded too, because Java consumers throw on zero bytes. */
+function entryOf(memberId: string, assignment: Parameters<typeof encodeAssignment>[0]): MemberAssignment {
+  return { memberId, memberAssignment: toBuffer(encodeAssignment(assignment)) }
+}

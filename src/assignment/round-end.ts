@@ -1,0 +1,89 @@
+// The steps that a member takes after its SyncGroup has succeeded. They are shared by this package's own member
+// (rounds.ts) and by the member that runs on kafkajs' loop (kafkajs/kafkajs-loop/). Both call the steps in the order of
+// this file, and update their own state in between.
+
+import type { JoinGroupResponse } from '../cluster/requests'
+import type { Group } from '../loop/group/group'
+import { decodeAssignment, describeProblem, noAssignmentExtension, stockName } from '../protocol'
+import type { RoundTimes } from '../report/finished-rebalance'
+import type { Round, SyncedRound } from '../report/reporter'
+import { now } from '../support/timing'
+import type { GroupPlan } from './leader'
+import type { LastAssignment } from './subscription'
+import { reportSplitUnit } from './units'
+
+/** A JoinGroup response, with the reason and the timing of its request. */
+export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | 'joinMs'> {
+  /** When the request was sent, by `now()`. */
+  readonly startedAt: number
+  /** The assignment that the member has claimed in that request. */
+  readonly claimed: LastAssignment | null
+}
+
+/** If this member has made the plan, remembers and logs it. The plan is in effect even if the member stops now. */
+export function acceptPlan(
+  { reporter }: Pick<Group, 'reporter'>,
+  { generationId: generation, groupProtocol: protocol, reason }: JoinedRound,
+  plan: GroupPlan | null,
+  times: RoundTimes,
+): SyncedRound {
+  plan?.accepted()
+  return reporter.synced({ generation, protocol, reason, ...times, plan: plan?.report ?? null })
+}
+
+/** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */
+export function readAssignment({ subscription, reporter }: Pick<Group, 'subscription' | 'reporter'>, bytes: Buffer) {
+  const { partitions: received, extension = noAssignmentExtension, problem } = decodeAssignment(bytes)
+  // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
+  if (problem && problem.reason !== 'empty')
+    reporter.warnOnce(
+      'assignment-unreadable',
+      { reason: describeProblem(problem) },
+      'The leader of the group sent an assignment that cannot be read in full; the rest of it is used',
+    )
+  const added = subscription.subscribed(extension.added)
+  const incoming = subscription.subscribed(extension.incoming)
+  return { received, assigned: subscription.subscribed(received), extension: { ...extension, added, incoming } }
+}
+
+interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss'> {
+  readonly joined: JoinedRound
+  readonly synced: SyncedRound
+  /** The member's previous round in the same `run()`. */
+  readonly previous: Round | null
+}
+
+/** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
+export function keepAssignment(
+  group: Pick<Group, 'subscription' | 'gains' | 'leader' | 'callbacks' | 'cluster' | 'reporter'>,
+  { joined, synced, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss }: Outcome,
+): Round {
+  const { subscription, leader, callbacks } = group
+  const { memberId, leaderId, joinMs } = joined
+  const gains = group.gains.count(synced.protocol, assigned, joined.claimed)
+  // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
+  // `Rounds.plan`). So the member goes on claiming its previous assignment.
+  if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)
+  leader.roundEnded(synced.protocol)
+  if (leaderId !== memberId) leader.follow()
+  return {
+    ...synced,
+    memberId,
+    leaderId,
+    isCooperative,
+    isKafkaJSLoop,
+    durationMs: now() - joined.startedAt,
+    joinMs,
+    callbackMs: callbacks.takeSpentMs(),
+    afterLoss,
+    before: previous?.assigned ?? [],
+    assigned,
+    gains,
+    splitUnit: reportSplitUnit(subscription.coPartitioned, assigned, group),
+  }
+}
+
+/** Reports the round to the log, the metrics and `onRebalance`. Call it once `status()` shows the new assignment. */
+export function reportRound({ reporter, callbacks }: Pick<Group, 'reporter' | 'callbacks'>, round: Round): void {
+  callbacks.rebalanced(reporter.rebalanced(round))
+}

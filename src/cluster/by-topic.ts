@@ -1,0 +1,25 @@
+import { groupBy } from '../support/lists'
+import { retriableError } from './failures'
+import type { ByTopic, PartitionResults } from './requests'
+
+/** Groups partition entries by topic, which is how Kafka requests list them. */
+export const byTopic = <Item extends { readonly topic: string }, Entry>(
+  items: Iterable<Item>,
+  entryOf: (item: Item) => Entry,
+): ByTopic<Entry> =>
+  [...groupBy(items, ({ topic }) => topic)].map(([topic, group]) => ({ topic, partitions: group.map(entryOf) }))
+
+/** A partition's name as Kafka's tools print it, such as `orders-3`. */
+export const nameOf = (topic: string, partition: number | string): string => `${topic}-${partition}`
+
+/** Indexes the per-partition results of a response by partition name, such as `orders-3`. */
+export const byName = <Result>({ responses }: PartitionResults<Result>) =>
+  new Map(
+    responses.flatMap(({ topic, partitions }) =>
+      partitions.map(each => [nameOf(topic, each.partition), each] as const),
+    ),
+  )
+
+/** The error of one partition in a response, if any. A partition that the response omits gets a retriable error. */
+export const errorOf = (result: { error?: unknown } | undefined): unknown =>
+  result ? result.error : retriableError('The response leaves the partition out')

@@ -1,0 +1,28 @@
+/** The error codes that this package reads or creates itself, under their names in Kafka's protocol. */
+export const errorCodes = {
+  NONE: 0,
+  UNKNOWN_TOPIC_OR_PARTITION: 3,
+  LEADER_NOT_AVAILABLE: 5,
+  NOT_LEADER_OR_FOLLOWER: 6,
+  REPLICA_NOT_AVAILABLE: 9,
+  INVALID_TOPIC_EXCEPTION: 17,
+  REBALANCE_IN_PROGRESS: 27,
+  TOPIC_AUTHORIZATION_FAILED: 29,
+  KAFKA_STORAGE_ERROR: 56,
+  FENCED_LEADER_EPOCH: 74,
+  UNKNOWN_LEADER_EPOCH: 75,
+} as const
+
+/** The error codes of a topic in a Metadata response. */
+export const topicErrors = {
+  unknown: errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
+  leaderNotAvailable: errorCodes.LEADER_NOT_AVAILABLE,
+  invalid: errorCodes.INVALID_TOPIC_EXCEPTION,
+  unauthorized: errorCodes.TOPIC_AUTHORIZATION_FAILED,
+} as const
+
+export const isolationLevels = { readUncommitted: 0, readCommitted: 1 } as const
+export const coordinatorTypes = { group: 0 } as const
+
+/** The names that Kafka allows for topics and instance ids. */
+export const legalName = /^(?!\.{1,2}$)[a-zA-Z0-9._-]{1,249}$/

@@ -1,0 +1,75 @@
+import { errorCodes } from '../../cluster/codes'
+import type { Broker, EpochEndsResponse } from '../../cluster/requests'
+import type { ConnectionPool, KafkaJSBroker } from '../../kafkajs/internals'
+import { Writer } from '../../protocol/writer'
+import { fieldsOf } from './response-fields'
+
+/** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */
+const api = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
+const consumerReplicaId = -1
+const unknownEpoch = -1
+/**
+ * No error, and the errors of a partition whose leader is changing. Any other code means that the request is refused.
+ */
+const usualCodes: readonly number[] = [
+  errorCodes.NONE,
+  errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
+  errorCodes.LEADER_NOT_AVAILABLE,
+  errorCodes.NOT_LEADER_OR_FOLLOWER,
+  errorCodes.REPLICA_NOT_AVAILABLE,
+  errorCodes.KAFKA_STORAGE_ERROR,
+  errorCodes.FENCED_LEADER_EPOCH,
+  errorCodes.UNKNOWN_LEADER_EPOCH,
+]
+
+/** Implements the request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks, for a connected broker. */
+export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): Broker['offsetForLeaderEpoch'] {
+  const { minVersion = 0, maxVersion = 0 } = versions?.[api.apiKey] ?? {}
+  if (minVersion > api.apiVersion || maxVersion < api.apiVersion) return () => Promise.reject(notOffered())
+  return async ({ topics }) => {
+    const writer = new Writer()
+    writer.int32(consumerReplicaId)
+    writer.int32(topics.length)
+    for (const { topic, partitions } of topics) {
+      writer.string(topic)
+      writer.int32(partitions.length)
+      for (const { partition, epoch } of partitions)
+        for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
+    }
+    const buffer = Buffer.from(writer.written)
+    // These two properties are all that kafkajs reads of an instance of its `Encoder`.
+    const request = { ...api, encode: async () => ({ buf: buffer, buffer }) }
+    return (await pool.send({ request, response: { decode, parse }, logResponseError: false })) as EpochEndsResponse
+  }
+}
+
+const notOffered = () =>
+  Object.assign(new Error(`the broker does not offer version ${api.apiVersion}`), {
+    name: 'KafkaJSServerDoesNotSupportApiKey',
+  })
+
+async function decode(bytes: Buffer) {
+  const { skip, int16, int32, int64, string, array } = fieldsOf(bytes)
+  const readPartition = () => {
+    const [errorCode, partition, epoch, end] = [int16(), int32(), int32(), int64()]
+    return {
+      partition,
+      errorCode,
+      offset: errorCode === errorCodes.NONE && epoch !== unknownEpoch ? String(end) : '-1',
+    }
+  }
+  // The response begins with the throttle time.
+  skip(4)
+  return { responses: array(() => ({ topic: string(), partitions: array(readPartition) })) }
+}
+
+/** Throws if the response is empty, or if the broker has refused the request for every partition. */
+async function parse(data: unknown): Promise<unknown> {
+  const codes = (data as EpochEndsResponse).responses.flatMap(({ partitions }) =>
+    partitions.map(({ errorCode }) => errorCode),
+  )
+  if (codes.some(code => usualCodes.includes(code))) return data
+  const [errorCode] = codes
+  if (errorCode === undefined) throw Object.assign(new Error('the response is empty'), { name: 'EmptyResponseError' })
+  throw Object.assign(new Error(`error code ${errorCode}`), { errorCode })
+}

@@ -1,0 +1,147 @@
+import { byTopic, nameOf } from '../../cluster/by-topic'
+import type { PartitionList } from '../../protocol'
+
+/**
+ * The phase of a partition on this member:
+ * - `waiting`: the partition is assigned, but `onPartitionsAssigned` has not succeeded yet;
+ * - `active`: the partition may be consumed;
+ * - `draining`: the partition is revoked, but still claimed until its handler has returned and its offset is committed;
+ * - `gone`: the partition was released or lost.
+ */
+export type Phase = 'waiting' | 'active' | 'draining' | 'gone'
+
+/** One partition on this member, from its assignment to its release. If it is assigned again, it gets a new object. */
+export class Partition {
+  readonly name: string
+  /** Only the class `Partitions` changes the phase, so that every change is reported to its `onChange` callback. */
+  phase: Phase = 'waiting'
+  /** The last generation that assigned the partition to this member. */
+  generation = -1
+  /**
+   * True once `onPartitionsAssigned` has succeeded for the partition, unless `onPartitionsRevoked` or
+   * `onPartitionsLost` had been called for it by then.
+   */
+  wasActivated = false
+  /** True from the partition's `onPartitionsAssigned` until its `onPartitionsRevoked` or `onPartitionsLost`. */
+  isAnnounced = false
+  /**
+   * True once the partition's release has begun. A release cannot be cancelled: if the partition is assigned to this
+   * member again meanwhile, the member gets it back only in the next round.
+   */
+  isReleasing = false
+  /**
+   * True once this member's metadata have listed the partition. If it is missing from them after that, its topic was
+   * probably deleted. If it is missing before that, the metadata are just older than the group leader's.
+   */
+  wasInMetadata = false
+  /**
+   * True if the partition was recently added to its topic. Without a committed offset it is then read from its first
+   * record, whatever `fromBeginning` says. Otherwise the records produced before its first assignment would be skipped.
+   */
+  wasAdded = false
+
+  constructor(
+    readonly topic: string,
+    readonly id: number,
+  ) {
+    this.name = nameOf(topic, id)
+  }
+
+  markAnnounced(isAnnounced: boolean): void {
+    this.isAnnounced = isAnnounced
+  }
+
+  markReleasing(): void {
+    this.isReleasing = true
+  }
+
+  markInMetadata(): void {
+    this.wasInMetadata = true
+  }
+
+  markAdded(): void {
+    this.wasAdded = true
+  }
+}
+
+export class Partitions {
+  private readonly byName = new Map<string, Partition>()
+  /** The draining partitions. They have their own set, because a hand-over reads them each time a handler returns. */
+  private readonly revoked = new Set<Partition>()
+
+  /** @param onChange called with a partition each time its `phase` has changed */
+  constructor(private readonly onChange: (partition: Partition) => void = () => {}) {}
+
+  /** The partitions that this member may still be processing, including draining ones. It claims them in JoinGroup. */
+  get held(): Partition[] {
+    return [...this.byName.values()]
+  }
+
+  /** The partitions in this member's current assignment. Unlike `held`, this omits those that are being revoked. */
+  get assigned(): Partition[] {
+    return this.held.filter(({ phase }) => phase !== 'draining')
+  }
+
+  get draining(): Partition[] {
+    return [...this.revoked]
+  }
+
+  get active(): Partition[] {
+    return this.held.filter(({ phase }) => phase === 'active')
+  }
+
+  /**
+   * Applies an assignment, and returns the gained partitions. A partition that the assignment omits starts draining. A
+   * draining partition that the assignment lists stops draining, unless its release has begun.
+   */
+  assign(assignment: readonly PartitionList[], generation: number): readonly Partition[] {
+    const named = new Set<Partition>()
+    const gained: Partition[] = []
+    for (const { topic, partitions } of assignment)
+      for (const id of partitions) {
+        const partition = this.byName.get(nameOf(topic, id)) ?? new Partition(topic, id)
+        if (partition.generation < 0) gained.push(partition)
+        this.byName.set(partition.name, partition)
+        partition.generation = generation
+        if (partition.phase === 'draining' && !partition.isReleasing)
+          this.move(partition, partition.wasActivated ? 'active' : 'waiting')
+        named.add(partition)
+      }
+    for (const partition of this.held) if (!named.has(partition)) this.move(partition, 'draining')
+    return gained
+  }
+
+  revokeAll(): void {
+    for (const partition of this.held) this.move(partition, 'draining')
+  }
+
+  activate(partition: Partition): void {
+    partition.wasActivated = true
+    if (partition.phase === 'waiting') this.move(partition, 'active')
+  }
+
+  /** Releases partitions, so that the next JoinGroup no longer claims them. */
+  giveUp(partitions: readonly Partition[]): void {
+    for (const partition of partitions) {
+      this.byName.delete(partition.name)
+      this.move(partition, 'gone')
+    }
+  }
+
+  private move(partition: Partition, phase: Phase): void {
+    if (partition.phase === phase) return
+    partition.phase = phase
+    if (phase === 'draining') this.revoked.add(partition)
+    else this.revoked.delete(partition)
+    this.onChange(partition)
+  }
+}
+
+/** Whether the member has the partition, and has not begun to release it. */
+export const isKept = ({ phase, isReleasing }: Partition): boolean => phase !== 'gone' && !isReleasing
+
+export const listOf = (partitions: readonly Pick<Partition, 'topic' | 'id'>[]): PartitionList[] =>
+  byTopic(
+    partitions.toSorted((a, b) => a.id - b.id),
+    ({ id }) => id,
+  ).sort((a, b) => (a.topic < b.topic ? -1 : 1))

@@ -1,0 +1,115 @@
+// Wraps the methods of one consumer's cluster object and of its connections. Each method is wrapped once, in this file,
+// with its steps listed in the order in which they are called. docs/maintainers/architecture.md says why each step is
+// needed.
+
+import { failedAssumptions } from '../kafkajs/assumptions'
+import type { KafkaJSCluster, KafkaJSConnection } from '../kafkajs/internals'
+import { guardLogger } from '../kafkajs/loggers'
+import { type Step, type Steps, wrap } from '../kafkajs/steps'
+import type { BuildPool, SocketSteps } from './sockets/socket'
+import { tolerateGoneTopics } from './workarounds/gone-topics'
+import { stopIdlePolling } from './workarounds/idle-queues'
+import { closeLateConnections } from './workarounds/late-connections'
+import { resetOnReconnect } from './workarounds/reconnects'
+import { shareConnect } from './workarounds/seed-broker'
+import type { ServiceFunctions } from './workarounds/service-functions'
+
+type ClusterMethod = 'connect' | 'disconnect' | 'findBroker' | 'findGroupCoordinator' | 'refreshMetadataIfNecessary'
+
+/** The steps that a consumer's mode (src/modes/) adds to the methods of kafkajs' cluster object and its broker pool. */
+export interface ModeSteps
+  extends Steps<Pick<KafkaJSCluster, ClusterMethod> & Pick<KafkaJSCluster['brokerPool'], 'refreshMetadata'>> {
+  /**
+   * Whether a run is using the connections, so that `disconnect()` must leave them open. kafkajs stops the consumer
+   * before it disconnects, so such a run was started after the application had called `disconnect()`.
+   */
+  needsConnections?(): boolean
+}
+
+/** Creates those workarounds that keep state for one cluster object. */
+export const workaroundsFor = (cluster: KafkaJSCluster, functions?: ServiceFunctions) => ({
+  late: closeLateConnections(cluster),
+  goneTopics: tolerateGoneTopics(),
+  functions,
+})
+
+/** Undefined for a consumer that uses kafkajs' own consume loop from the start, and so gets no workarounds. */
+type Workarounds = ReturnType<typeof workaroundsFor> | undefined
+
+/** @param mode is called anew for each wrapped call, because a consumer can fall back to kafkajs' loop later */
+export function patchCluster(
+  cluster: KafkaJSCluster,
+  workarounds: Workarounds,
+  sockets: { disconnect(): void },
+  mode: () => ModeSteps = () => ({}),
+): void {
+  const { late, goneTopics } = workarounds ?? {}
+  const closeSockets: Step<KafkaJSCluster['disconnect']> = next => {
+    sockets.disconnect()
+    return next()
+  }
+  wrap(cluster, 'connect', [next => mode().connect?.(next) ?? next(), late?.connect, workarounds && shareConnect()])
+  wrap(cluster, 'disconnect', [
+    next => mode().disconnect?.(next) ?? next(),
+    // This is the only step that can end the call early.
+    async next => (mode().needsConnections?.() ? undefined : next()),
+    late?.disconnect,
+    closeSockets,
+  ])
+  wrap(cluster, 'findBroker', [(next, options) => mode().findBroker?.(next, options) ?? next(options)])
+  wrap(cluster, 'findGroupCoordinator', [
+    (next, options) => mode().findGroupCoordinator?.(next, options) ?? next(options),
+    late?.findGroupCoordinator,
+  ])
+  wrap(cluster, 'refreshMetadataIfNecessary', [
+    next => mode().refreshMetadataIfNecessary?.(next) ?? next(),
+    late?.refreshMetadataIfNecessary,
+  ])
+  wrap(cluster, 'addMultipleTargetTopics', [goneTopics?.addMultipleTargetTopics, late?.addMultipleTargetTopics])
+  wrap(cluster, 'metadata', [late?.metadata])
+  wrap(cluster.brokerPool, 'connect', [workarounds && shareConnect()])
+  wrap(cluster.brokerPool, 'refreshMetadata', [
+    (next, topics) => mode().refreshMetadata?.(next, topics) ?? next(topics),
+  ])
+  wrap(cluster.brokerPool, 'retrier', [late?.retrier])
+  if (!workarounds) return
+  guardLogger(cluster.logger)
+  guardLogger(cluster.brokerPool.logger)
+  const logger = guardLogger({ ...cluster.rootLogger })
+  wrap(cluster.brokerPool, 'createBroker', [(create, options) => create({ ...options, logger })])
+}
+
+/**
+ * Patches each connection that kafkajs builds from now on. Returns the function with which this package builds the
+ * connections for its own sockets.
+ */
+export function patchPools({ connectionPoolBuilder: builder }: KafkaJSCluster, workarounds: Workarounds): BuildPool {
+  const build = builder.build.bind(builder)
+  const functions = workarounds?.functions
+  const buildPool: BuildPool = async (address, stepsOfSocket) => {
+    const built = await (address || !functions ? build(address) : functions.call('brokers', build))
+    for (const [i, connection] of built.pool.entries())
+      patchConnection(connection, workarounds, i === 0 ? stepsOfSocket?.(connection) : undefined)
+    return built
+  }
+  if (workarounds) builder.build = address => buildPool(address)
+  return buildPool
+}
+
+function patchConnection(
+  connection: KafkaJSConnection,
+  allWorkarounds: Workarounds,
+  socket: SocketSteps | undefined,
+): void {
+  const isAsAssumed = failedAssumptions({ connection }).length === 0
+  const workarounds = isAsAssumed ? allWorkarounds : undefined
+  const closeIfSilent = isAsAssumed ? socket?.closeIfSilent : undefined
+  const reconnects = workarounds && resetOnReconnect(connection)
+  wrap(connection, 'connect', [socket?.refuseIfClosed, reconnects?.connect, workarounds?.functions?.connect])
+  wrap(connection, 'disconnect', [reconnects?.disconnect])
+  wrap(connection, 'send', [socket?.muteWhileOpening, closeIfSilent, workarounds?.goneTopics.send])
+  wrap(connection.requestQueue, 'scheduleCheckPendingRequests', [workarounds && stopIdlePolling(connection)])
+  workarounds?.functions?.guardSasl(connection)
+  guardLogger(connection.logger)
+  guardLogger(connection.requestQueue?.logger)
+}

@@ -1,0 +1,235 @@
+import { byName, byTopic, errorOf } from '../../../cluster/by-topic'
+import { Backoff, isMembershipLost, isRebalancing, maxBackoffMs, typeOf } from '../../../cluster/failures'
+import type { PartitionOffset } from '../../../cluster/requests'
+import { describeError } from '../../../support/errors'
+import { Condition, now, timers } from '../../../support/timing'
+import type { PartitionState } from '../partition-state'
+import type { RunState } from '../state'
+
+/**
+ * The delay before a commit is retried after REBALANCE_IN_PROGRESS, which usually lasts only briefly. If a rebalance
+ * round takes long, as in a large group, the delay grows to a quarter of the time since the first refusal. Otherwise
+ * the retries would slow the rebalance down.
+ */
+export const duringRebalanceMs = 50
+/** The warning `commit-failed` is logged once this many retries of a commit have failed, after about three seconds. */
+export const failuresToLog = 6
+
+export interface Commit {
+  readonly topic: string
+  readonly name: string
+  readonly entry: PartitionOffset
+  /** Undefined for a topic that this consumer does not subscribe to. A service may commit offsets of those too. */
+  readonly state: PartitionState | undefined
+}
+
+/**
+ * Receives null once the coordinator has stored the commit, or a newer commit that replaced it. Else gets the error.
+ */
+type Callback = (error: unknown) => void
+
+/** The last error of a commit that is being retried, and when its first attempt failed, by `now()`. */
+export interface CommitFailure {
+  readonly error: unknown
+  readonly since: number
+}
+
+/** The error of a commit that is not retried any more, and when the commit was given up, by `now()`. */
+export interface CommitRejection {
+  readonly error: unknown
+  readonly at: number
+}
+
+interface Pending extends Commit {
+  failure?: CommitFailure
+  readonly callbacks: Callback[]
+  backoff: Backoff
+  isBackingOff: boolean
+}
+
+/**
+ * Sends OffsetCommit requests, and retries them as long as this member holds the partition. Each partition has at most
+ * one commit in flight and one queued, and a newer commit replaces the queued one. So an older commit never overwrites
+ * a newer one. The commits of different partitions do not wait for each other.
+ */
+export class CommitQueue {
+  /**
+   * True if the last OffsetCommit request has failed or its response is overdue. While this is true, handlers do not
+   * wait for auto commits (`Commits.waitBriefly`), so that a slow coordinator does not hold up consumption.
+   */
+  isStalled = false
+  /** Null if a request has been accepted in full since the last rejection; undefined before either has happened. */
+  lastRejection: CommitRejection | null | undefined
+  /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */
+  readonly changed = new Condition()
+  private readonly queued = new Map<string, Pending>()
+  private readonly inFlight = new Map<string, Pending>()
+  /**
+   * The partitions whose queued commit the next `send()` has to look at. A commit that is backing off, or waits for a
+   * commit in flight, is taken out of this set until that wait ends.
+   */
+  private readonly unchecked = new Set<string>()
+  /**
+   * Since when commits have been failing, by `now()`. Cleared when the coordinator accepts all offsets of a request.
+   */
+  private failingSince: number | undefined
+  private retryTimer: NodeJS.Timeout | undefined
+  /**
+   * The last generation in which a commit got REBALANCE_IN_PROGRESS, and when that first happened in that generation.
+   */
+  private refused: { generation: number; since: number } | undefined
+
+  constructor(private readonly run: RunState) {}
+
+  get isIdle(): boolean {
+    return this.inFlight.size === 0
+  }
+
+  get oldestFailure(): CommitFailure | undefined {
+    const failures = [...this.queued.values(), ...this.inFlight.values()].flatMap(({ failure }) => failure ?? [])
+    return failures.sort((a, b) => a.since - b.since)[0]
+  }
+
+  /** The partition's newest commit that is queued or in flight; undefined if it has none. */
+  latest(name: string): Commit | undefined {
+    return this.queued.get(name) ?? this.inFlight.get(name)
+  }
+
+  hasUnsent(name: string): boolean {
+    return this.queued.has(name)
+  }
+
+  add(commit: Commit, callback: Callback): void {
+    const queued = this.queued.get(commit.name)
+    const sent = this.inFlight.get(commit.name)
+    const pending = queued ? Object.assign(queued, commit) : sent && isSame(sent, commit) ? sent : undefined
+    if (!pending)
+      this.queued.set(commit.name, { ...commit, callbacks: [callback], backoff: new Backoff(), isBackingOff: false })
+    else if (!pending.callbacks.includes(callback)) pending.callbacks.push(callback)
+    this.unchecked.add(commit.name)
+  }
+
+  /** Rejects the queued commit of a partition that the member has given up or lost. */
+  drop(name: string): void {
+    this.unchecked.add(name)
+    this.send()
+    this.changed.notify()
+  }
+
+  send(): void {
+    const commits: Pending[] = []
+    for (const name of this.unchecked) {
+      this.unchecked.delete(name)
+      const pending = this.queued.get(name)
+      if (!pending) continue
+      const isLost = pending.state ? pending.state.partition.phase === 'gone' : !this.run.membership.isAlive
+      if (!isLost && (pending.isBackingOff || this.inFlight.has(name))) continue
+      this.queued.delete(name)
+      if (isLost) this.settle(pending, this.run.service.rebalanceError())
+      else commits.push(pending)
+    }
+    if (commits.length > 0) this.run.inBackground(() => this.request(commits))
+  }
+
+  private async request(commits: readonly Pending[]): Promise<void> {
+    const { coordinator } = this.run
+    const { identity } = coordinator
+    const requestOf = (some: readonly Pending[]) => ({ ...identity, topics: byTopic(some, ({ entry }) => entry) })
+    for (const pending of commits) this.inFlight.set(pending.name, pending)
+    const errors = await coordinator
+      .send(broker => broker.offsetCommit(requestOf(commits)))
+      .then(byName)
+      .then(
+        results => commits.map(({ name }) => errorOf(results.get(name))),
+        error => commits.map(() => error),
+      )
+    const accepted = commits.filter((_, i) => !errors[i])
+    this.isStalled = accepted.length < commits.length
+    if (!this.isStalled) {
+      this.failingSince = undefined
+      this.lastRejection = null
+    }
+    commits.forEach((pending, i) => {
+      this.inFlight.delete(pending.name)
+      this.unchecked.add(pending.name)
+      if (errors[i]) this.failed(pending, errors[i])
+      else this.settle(pending, null)
+    })
+    if (accepted.length > 0) this.run.service.events.committed(requestOf(accepted))
+    this.changed.notify()
+    this.send()
+  }
+
+  private failed(pending: Pending, error: unknown): void {
+    const { membership, cluster, coordinator, reporter, stoppedAt } = this.run
+    coordinator.failed(error)
+    try {
+      if (typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION') {
+        if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
+        void cluster.refresh([pending])
+      }
+      // `stop()` waits for the last commits, but not for ever. After `stop()`, failing commits are retried for at most
+      // one session timeout, and only while the session is alive and brokers respond. Before `stop()`, `stoppingMs` is
+      // negative, so there is no limit.
+      const stoppingMs = now() - Math.max(stoppedAt, (this.failingSince ??= now()))
+      if (stoppingMs >= (membership.mayCommit ? membership.config.sessionTimeout : 0)) throw error
+      const keepsFailing = pending.backoff.failures >= failuresToLog
+      // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the member rejoins. That can take a
+      // session timeout if the group waits for a dead member, so a stopping consumer gives up after a few tries.
+      if (stoppingMs >= 0 && keepsFailing && isMembershipLost(error)) throw error
+      if (keepsFailing)
+        reporter.warnOnce(
+          'commit-failed',
+          { error: describeError(error) },
+          `Commits keep failing (${describeError(error)}); retrying`,
+        )
+      this.retry(pending, error, isRebalancing(error) ? this.delayInRound() : pending.backoff.failed(error))
+    } catch {
+      // The offset of a deleted topic no longer matters.
+      if (typeOf(error) !== 'UNKNOWN_TOPIC_OR_PARTITION') this.lastRejection = { error, at: now() }
+      this.settle(pending, error)
+    }
+  }
+
+  private delayInRound(): number {
+    const { generation } = this.run.coordinator
+    if (!this.refused || this.refused.generation !== generation) this.refused = { generation, since: now() }
+    return Math.min(Math.max(duringRebalanceMs, (now() - this.refused.since) / 4), maxBackoffMs / 2)
+  }
+
+  private retry(pending: Pending, error: unknown, delayMs: number): void {
+    const newer = this.queued.get(pending.name)
+    if (newer && newer.state !== pending.state) {
+      this.settle(pending, this.run.service.rebalanceError())
+      return
+    }
+    const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
+    const { name, backoff } = pending
+    const failure = { error, since: pending.failure?.since ?? now() }
+    this.queued.set(name, { ...(newer ?? pending), callbacks, backoff, failure, isBackingOff: true })
+    // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
+    this.retryTimer ??= timers.setTimeout(() => this.run.inBackground(() => this.retryNow()), delayMs)
+  }
+
+  retryNow(): void {
+    timers.clearTimeout(this.retryTimer)
+    this.retryTimer = undefined
+    for (const pending of this.queued.values()) {
+      pending.isBackingOff = false
+      this.unchecked.add(pending.name)
+    }
+    this.send()
+  }
+
+  private settle({ state, entry, callbacks, backoff }: Pending, error: unknown): void {
+    if (state && !error) state.committed.stored(offsetOf(entry))
+    if (!error && backoff.failures > failuresToLog) this.run.reporter.forget('commit-failed')
+    for (const callback of callbacks) callback(error)
+    this.changed.notify()
+  }
+}
+
+export const offsetOf = ({ offset }: Pick<PartitionOffset, 'offset'>): bigint => BigInt(String(offset))
+
+const isSame = (a: Commit, b: Commit): boolean =>
+  a.state === b.state && offsetOf(a.entry) === offsetOf(b.entry) && a.entry.metadata === b.entry.metadata

@@ -1,0 +1,168 @@
+import { now, timers, yieldToEventLoop } from '../../../support/timing'
+import type { Commits } from '../commits/commits'
+import type { OpenBatch } from '../fetching/fetch-buffer'
+import type { PartitionState } from '../partition-state'
+import type { Rewinds } from '../positions/rewinds'
+import type { Seeks } from '../positions/seeks'
+import type { Retries } from '../retries'
+import type { RunState } from '../state'
+import { HandlerTurn } from './handlers'
+import { WaitingPartitions } from './waiting'
+
+/**
+ * Calls the handlers for partitions that have buffered records. At most `partitionsConsumedConcurrently` handlers run
+ * at once, and each of these slots is called a worker. A partition has one worker at most. A free worker takes the
+ * partition that was served least recently.
+ */
+export class Workers {
+  private readonly waiting: WaitingPartitions
+  private turnsBegun = 0
+  /** How many batches all workers have handled since their last auto commit. A part of a batch counts as a fraction. */
+  private batchesSinceCommit = 0
+
+  constructor(
+    private readonly run: RunState,
+    private readonly commits: Commits,
+    private readonly seeks: Seeks,
+    private readonly retries: Retries,
+    private readonly rewinds: Pick<Rewinds, 'interrupted'>,
+  ) {
+    this.waiting = new WaitingPartitions(run.service.fetch.maxBytes)
+  }
+
+  /** Queues the partitions that have become ready, and gives work to the free workers. Returns the partitions taken. */
+  update(changed: readonly PartitionState[]): PartitionState[] {
+    const { run, waiting } = this
+    for (const state of changed) {
+      // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered
+      // records. Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
+      if (state.cursor.isPast(state.buffer.startOffset) && !run.turns.has(state.name)) state.cursor.bufferOutdated()
+      if (this.isReadyOrWake(state)) waiting.set(state, run.partitions.size)
+      else waiting.delete(state)
+    }
+    const started: PartitionState[] = []
+    while (run.idleWorkers > 0 && waiting.next && run.membership.mayConsume) {
+      const state = waiting.next
+      waiting.delete(state)
+      // The partition may have been paused or revoked while it waited.
+      if (!this.isReadyOrWake(state)) continue
+      started.push(state)
+      run.inBackground(() => this.work(state))
+    }
+    // Records that were handled in mid-batch wait for the commit of a later turn. If a worker stays idle, as after a
+    // `pause()` between two turns, that turn may not come for a long time.
+    if (run.service.autoCommit && run.idleWorkers > 0 && this.batchesSinceCommit > 0) this.autoCommit()
+    // After a jump of the wall clock, the session may only seem to have expired (`Membership.hasLease`). Send a
+    // heartbeat now to find out, so that the waiting partitions can go on.
+    if (run.idleWorkers > 0 && waiting.next && run.membership.isHeartbeatLate)
+      run.inBackground(() => run.membership.catchUpHeartbeat())
+    return started
+  }
+
+  drop(state: PartitionState): void {
+    this.waiting.delete(state)
+  }
+
+  private isReadyOrWake(state: PartitionState): boolean {
+    const { run } = this
+    if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
+    return !state.cursor.lookup && run.isWantedOrWake(state) && this.retries.mayAttemptOrWake(state)
+  }
+
+  /** Runs the handler on the partition's next batch, then starts the auto commit. */
+  private async work(state: PartitionState): Promise<void> {
+    const { run, commits } = this
+    const turn = new HandlerTurn(state, run, commits, this.seeks)
+    state.lastTurn = ++this.turnsBegun
+    run.turns.set(state.name, turn)
+    try {
+      // With a backlog, let the event loop send the next Fetch first. A CPU-bound handler would otherwise delay it.
+      const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && yieldToEventLoop()])
+      if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
+      if (turn.mayContinueOrWake() && !state.cursor.isPast(open.startOffset)) await this.handle(turn, open)
+    } catch (error) {
+      // `handle()` catches the handler's errors, so this one is from decoding. The records are refetched for a retry.
+      state.cursor.bufferOutdated()
+      this.retries.failed(state, error)
+    } finally {
+      run.turns.delete(state.name)
+      run.membership.changed.notify()
+    }
+    this.seeks.update(state)
+    if (run.service.autoCommit && this.isCommitDueOrWake(state)) {
+      this.autoCommit()
+      state.awaitsCommit = true
+      // The partition's next batch normally waits until the coordinator accepts the commit. With a backlog it waits
+      // only until the request is sent. That saves a round trip, and a sent commit is stored despite a crash.
+      run.inBackground(async () => {
+        await commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted')
+        state.awaitsCommit = false
+        if (!state.buffer.isEmpty) run.wake(state)
+      })
+    }
+    // If the partition was lost and assigned again meanwhile, wake its new state, which has waited for this handler.
+    run.wake(run.partitions.get(state.name) ?? state)
+  }
+
+  /**
+   * Whether an auto commit is due now that a worker has finished with the partition. It always is, unless the worker
+   * has stopped in mid-batch and the batch will be continued. In that case the member commits as often as kafkajs does:
+   * once the handled parts of all partitions' batches add up to a whole batch. With fewer commits, a kill would repeat
+   * more records. With more commits, a kill would lose more of the records that a handler has only buffered.
+   */
+  private isCommitDueOrWake(state: PartitionState): boolean {
+    const { run } = this
+    const isContinued = state.buffer.open && run.isWantedOrWake(state) && run.membership.mayConsume
+    return !isContinued || this.batchesSinceCommit >= 1
+  }
+
+  private autoCommit(): void {
+    this.batchesSinceCommit = 0
+    this.commits.autoCommit()
+  }
+
+  private async handle(turn: HandlerTurn, open: OpenBatch): Promise<void> {
+    const { state } = turn
+    const { service } = this.run
+    const { startOffset } = open
+    const startedAt = now()
+    service.events.batchStarted(open.rest)
+    try {
+      // kafkajs does not call `eachBatch` for a batch that has only control or aborted records. So such a batch goes to
+      // `turn.eachMessage()`, which finds no message and only moves the position past the batch.
+      const callsEachBatch = !service.eachMessage && open.rest.size > 0
+      if (callsEachBatch) timers.setImmediate(() => this.run.inBackground(() => this.decodeAhead(state)))
+      const handled = await (callsEachBatch
+        ? turn.eachBatch(open)
+        : turn.eachMessage(open, () => this.waiting.next !== undefined))
+      if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'returned')
+      this.retries.endStreak(state)
+      if (handled.size > 0) this.batchesSinceCommit += handled.size / open.batch.messages.length
+      state.batchesEnded++
+      service.events.batchEnded(handled, now() - startedAt)
+    } catch (thrown) {
+      if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'threw')
+      // The retry gets freshly fetched records, because the failed handler may have modified the message objects.
+      state.cursor.bufferOutdated()
+      if (turn.wasInterrupted || state.partition.phase === 'gone') return
+      // If a handler rejects with null or undefined, kafkajs crashes with a TypeError. So a TypeError is used here too.
+      const error = thrown ?? new TypeError(`The handler rejected with ${thrown}`)
+      const offset = (service.eachMessage && state.committed.lastDelivered) ?? open.rest.firstOffset
+      service.events.handlerFailed(state.partition, offset, error)
+      // Reset the retry count if the handler made progress before it threw. For `eachBatch`, progress counts only with
+      // `autoCommit` and a failure in mid-batch. In the other cases, the handler may have resolved records and then
+      // failed to commit its transaction. Only a crash and restart of the consumer delivers those records again, so the
+      // retries must be able to run out.
+      const position = state.cursor.knownPosition
+      const countsAsProgress = service.eachMessage || (service.autoCommit && position < open.rest.nextOffset)
+      if (position > startOffset && countsAsProgress) this.retries.endStreak(state)
+      this.retries.failed(state, error)
+    }
+  }
+
+  /** Decodes the batch to be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. */
+  private decodeAhead(current: PartitionState): void {
+    const next = this.waiting.next ?? current
+    if (this.run.turns.has(current.name)) next.buffer.decodeAhead()
+  }
+}

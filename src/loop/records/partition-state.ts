@@ -1,0 +1,85 @@
+import { now } from '../../support/timing'
+import type { Partition } from '../group/partitions'
+import { CommittedOffset } from './commits/committed-offset'
+import type { BufferedRecords } from './fetching/fetch-buffer'
+import { Cursor } from './positions/cursor'
+import { KnownLog } from './positions/known-log'
+import { RequestBackoff } from './request-backoff'
+import type { Service } from './service'
+
+let statesCreated = 0
+
+/**
+ * The consume loop's state of one partition. The offsets are kept in `cursor` and `committed`; normally
+ * `committed.offset` ≤ `cursor.position` ≤ `buffer.fetchOffset`. The other fields control when the partition is fetched
+ * and handled, and from which broker it is fetched.
+ */
+export class PartitionState {
+  readonly topic: string
+  readonly name: string
+  /** A sequence number that sorts partitions in the order of their assignment. */
+  readonly index = statesCreated++
+  readonly assignedAt = now()
+  readonly cursor: Cursor
+  readonly committed = new CommittedOffset()
+  readonly log = new KnownLog()
+  readonly backoff = new RequestBackoff()
+  /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
+  readReplica: { readonly nodeId: number; readonly until: number } | null = null
+  /**
+   * True while no handler may start, because REBALANCING or GROUP_JOIN is due, or their listeners may still be running.
+   */
+  awaitsEvents = true
+  /**
+   * True while the partition's next batch has to wait for a commit:
+   * - With `autoCommit`, for the commit of the previous batch. Otherwise several batches could be uncommitted when the
+   *   process crashes, and all of them would be handled again.
+   * - Without `autoCommit`, for the commit that replaces an offset lost to log truncation (`Commits.withdrawIf`).
+   */
+  awaitsCommit = false
+  /**
+   * True if the partition is neither fetched, handled nor committed, because it was assigned at a time when a kafkajs
+   * consumer would have stopped already. `Seeks.shouldHoldBack` explains why.
+   */
+  isHeldBack = false
+  /**
+   * True if `eachBatch` left some records of its last batch unresolved. Those are refetched, which discards the whole
+   * buffer. The handler will probably do the same next time, so the partition is not prefetched meanwhile.
+   */
+  resolvesInPart = false
+  /**
+   * The sequence number of the partition's latest `Turn`, from 1. A free worker takes the partition with the lowest.
+   * Before its first turn, the partition has a random number below 1, as kafkajs shuffles the partitions of a Fetch.
+   * With a fixed order, a consumer that leaves after a few records would starve the same partitions each time.
+   */
+  lastTurn = -Math.random()
+  /** Counts END_BATCH_PROCESS events, so `FetchEvents` can tell if a batch has ended since the last FETCH_START. */
+  batchesEnded = 0
+
+  constructor(
+    readonly partition: Partition,
+    private readonly service: Service,
+  ) {
+    this.topic = partition.topic
+    this.name = partition.name
+    this.cursor = new Cursor(partition, service)
+  }
+
+  get buffer(): BufferedRecords {
+    return this.cursor.buffer
+  }
+
+  /** The earliest time of the partition's next offset lookup, by `now()`; 0 if nothing has delayed it. */
+  get lookupDueAt(): number {
+    return Math.max(this.backoff.retryAt, this.cursor.rewindDueAt)
+  }
+
+  /** The first handled record that the service has yet to commit, if any. Transactional commits do not count. */
+  get firstUncommitted(): bigint | null {
+    return this.service.autoCommit ? null : this.committed.firstUncommittedBefore(this.cursor.position)
+  }
+
+  get hasUncommitted(): boolean {
+    return this.firstUncommitted !== null
+  }
+}

@@ -1,0 +1,114 @@
+import { retriableError } from '../../../cluster/failures'
+import type { FetchedPartition } from '../../../cluster/requests'
+
+/** What a partition's leader reports of its log. */
+export interface LogBounds {
+  readonly start: bigint
+  /** The end for this consumer. With `read_committed`, an open transaction keeps it below the high watermark. */
+  readonly end: bigint
+  readonly highWatermark: bigint
+  /** Where the records of `KnownLog.epoch` end in the leader's log (KIP-320). Negative if the leader does not say. */
+  readonly epochEnd: bigint
+  /**
+   * True if the leader is known to have a later epoch than `KnownLog.epoch`, which proves that there was an election.
+   */
+  readonly hasLaterEpoch?: boolean
+}
+
+/**
+ * Remembers the leader and the leader epochs of a partition's fetched records, to detect log truncation. A replica that
+ * becomes the leader in an unclean election may lack the last records, and then reuses their offsets for new records.
+ * `PositionValidation` makes the check that this class asks for.
+ */
+export class KnownLog {
+  #needsCheck = false
+  #epoch = -1
+  /** The offset after the last fetched record batch. */
+  private fetchedTo = -1n
+  private newestEpoch = -1
+  private leader: number | undefined
+  private wasFetched = false
+  private epochErrors = 0
+
+  /** True if the log may have changed, until `checked()` is called. No fetched records may be used meanwhile. */
+  get needsCheck(): boolean {
+    return this.#needsCheck
+  }
+
+  /** The leader epoch of the last fetched record batch; negative if there is none, or its format has no epochs. */
+  get epoch(): number {
+    return this.#epoch
+  }
+
+  /**
+   * Whether `nodeId`, the leader in the current metadata, differs from the last known leader. False if either is
+   * unknown.
+   */
+  isNewLeader(nodeId: number | undefined): boolean {
+    return nodeId !== undefined && this.leader !== undefined && nodeId !== this.leader
+  }
+
+  noteLeader(nodeId: number | undefined): void {
+    this.#needsCheck ||= this.isNewLeader(nodeId)
+    this.leader = nodeId ?? this.leader
+  }
+
+  /**
+   * Records a Fetch response. Sets `needsCheck` in two cases:
+   * - The response begins with records of a new leader epoch. The metadata may name the old leader for minutes, because
+   *   that broker still serves Fetch requests as a follower, so no error causes a refresh.
+   * - It is the partition's first response, and the log ends before the committed offset. If the service has sought to
+   *   a valid offset, no OFFSET_OUT_OF_RANGE would reveal the invalid commit.
+   */
+  noteResponse({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint | null): void {
+    const hasNewLeader = this.epoch >= 0 && firstEpoch > this.newestEpoch
+    const isCommitBeyond = !this.wasFetched && committed !== null && committed > highWatermark && highWatermark >= 0n
+    this.wasFetched = true
+    this.newestEpoch = Math.max(this.newestEpoch, hasNewLeader ? firstEpoch : lastEpoch)
+    this.#needsCheck ||= hasNewLeader || isCommitBeyond
+    if (this.needsCheck || nextOffset < 0n) return
+    this.#epoch = lastEpoch
+    this.fetchedTo = nextOffset
+  }
+
+  /** Counts this partition's error in OffsetForLeaderEpoch, and returns how many there were since the last check. */
+  countEpochError(): number {
+    return ++this.epochErrors
+  }
+
+  /** Called when the leader has reported the log's bounds. */
+  checked(): void {
+    this.#needsCheck = false
+    this.epochErrors = 0
+  }
+
+  /** Whether `offset` is beyond the log's end, or follows fetched records that the log has lost since. */
+  isCutOff(offset: bigint, { highWatermark, epochEnd }: LogBounds): boolean {
+    return offset > highWatermark || this.hasLost(offset, epochEnd)
+  }
+
+  /** Whether the log has lost fetched records before `offset`. */
+  hasLost(offset: bigint, epochEnd: LogBounds['epochEnd']): boolean {
+    return epochEnd >= 0n && epochEnd < offset && offset <= this.fetchedTo
+  }
+
+  /** The offset at which a consumer at `position` has to continue. That is `position` itself if it is still valid. */
+  resumeAt(position: bigint, log: LogBounds, fromBeginning: boolean): bigint {
+    const { start, end, highWatermark, epochEnd, hasLaterEpoch } = log
+    // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
+    // end would also skip the records that still exist.
+    if (position < start) return start
+    if (!this.isCutOff(position, log)) return position
+    // Unless an election explains a shorter log, it may be that of a recreated topic, in which every record is new.
+    if (position > highWatermark && fromBeginning && !hasLaterEpoch) return start
+    if (epochEnd < 0n || epochEnd >= this.fetchedTo || epochEnd > end) return end
+    if (epochEnd < start) return start
+    return epochEnd
+  }
+}
+
+/** Returns an offset that a leader has reported. Throws a retriable error for -1: the leader does not know it yet. */
+export function known(offset: bigint): bigint {
+  if (offset < 0n) throw retriableError('The leader does not know the offset yet')
+  return offset
+}

@@ -1,0 +1,134 @@
+import { byName, byTopic } from '../../../cluster/by-topic'
+import { isolationLevels } from '../../../cluster/codes'
+import type { Address } from '../../../cluster/requests'
+import { groupBy } from '../../../support/lists'
+import { now, whileOverdue } from '../../../support/timing'
+import { offsetOrNull } from '../commits/committed-offset'
+import type { PartitionState } from '../partition-state'
+import type { Retries } from '../retries'
+import type { RunState } from '../state'
+import type { Lookup, LookupTarget } from './cursor'
+import { known } from './known-log'
+import { lookupOverdueMs, offsetOf } from './offset-responses'
+import type { PositionValidation } from './position-validation'
+import type { Rewinds } from './rewinds'
+import type { Starts } from './starts'
+
+/** The special timestamps with which a ListOffsets request gets the start offset and the end offset of a log. */
+const earliest = -2
+const latest = -1
+
+/**
+ * Sends the offset lookups that partitions wait for (see `Cursor`): OffsetFetch to the coordinator, and ListOffsets to
+ * the partitions' leaders. Each result goes to the class that needs it: `Starts`, `Rewinds` or `PositionValidation`.
+ */
+export class OffsetLookups {
+  constructor(
+    private readonly run: RunState,
+    private readonly retries: Retries,
+    private readonly starts: Starts,
+    private readonly rewinds: Rewinds,
+    private readonly validation: PositionValidation,
+  ) {}
+
+  /** Sends the offset lookups that are due, grouped by broker. Resolves when all have been answered or have failed. */
+  async update(changed: readonly PartitionState[]): Promise<void> {
+    const { cluster } = this.run
+    for (const state of changed) {
+      const leader = cluster.leaderOf(state.topic, state.partition.id)?.nodeId
+      // The back-off was caused by the former leader's errors, so a request to the new leader need not wait for it.
+      if (state.log.isNewLeader(leader)) state.backoff.end()
+      state.log.noteLeader(leader)
+      if (state.log.needsCheck) state.cursor.logMayHaveChanged()
+    }
+    const due = changed.filter(state => state.cursor.lookup && this.mayLookUpOrWake(state))
+    const targetOf = ({ cursor: { lookup }, topic, partition }: PartitionState) =>
+      lookup === 'committed' || lookup === 'rewind' ? 'coordinator' : cluster.leaderOf(topic, partition.id)?.nodeId
+    const lookups: Promise<void>[] = []
+    for (const [target, all] of groupBy(due, targetOf)) {
+      if (target === undefined) {
+        void cluster.refresh(all)
+        continue
+      }
+      const states = all.filter(({ cursor }) => !cursor.isAsking(target))
+      if (states.length > 0) lookups.push(this.lookUp(target, states))
+    }
+    await Promise.all(lookups)
+  }
+
+  /**
+   * Whether the partition's lookup may be sent now:
+   * - Never for a partition with `isHeldBack`. Without a position, nothing can be committed for that partition.
+   * - During `onPartitionsAssigned`, only if `Starts` needs the end of the log.
+   * - Not while the partition's handler runs, because the handler is still moving the position.
+   * - Not during a back-off, or while a rewind waits for a seek or for a transaction's markers.
+   */
+  private mayLookUpOrWake(state: PartitionState): boolean {
+    const { run } = this
+    if (state.isHeldBack) return false
+    if (state.partition.phase === 'waiting') return this.starts.needsLogEnd(state) && run.isDueOrWake(state.lookupDueAt)
+    if (state.partition.phase !== 'active' || run.turns.get(state.name)?.state === state) return false
+    return run.isDueOrWake(state.lookupDueAt) && this.retries.mayAttemptOrWake(state)
+  }
+
+  private async lookUp(target: LookupTarget, states: readonly PartitionState[]): Promise<void> {
+    const { cluster } = this.run
+    const sent = new Map(states.map(state => [state, state.cursor.lookupSent(target)]))
+    const request =
+      target === 'coordinator' ? this.fetchCommitted(states) : this.listOffsets(cluster.brokers.get(target)!, states)
+    const apply = await request.catch(error => () => {
+      throw error
+    })
+    for (const [state, lookup] of sent) {
+      if (state.cursor.lookupEnded(lookup) === 'superseded') continue
+      try {
+        apply(state)
+      } catch (error) {
+        this.retries.requestFailed(state, error)
+      }
+    }
+    this.run.wake()
+  }
+
+  private async fetchCommitted(states: readonly PartitionState[]) {
+    const { coordinator } = this.run
+    const topics = byTopic(states, ({ partition }) => ({ partition: partition.id }))
+    const waiting = new Set(states.filter(({ partition }) => partition.phase === 'waiting'))
+    const results = byName(
+      await coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics })),
+    )
+    return (state: PartitionState) => {
+      const committed = offsetOrNull(offsetOf(results, state))
+      state.backoff.succeeded()
+      if (state.cursor.lookup === 'rewind') this.rewinds.committedFound(state, committed)
+      else if (waiting.has(state)) this.starts.committedFoundEarly(state, committed)
+      else this.starts.committedFound(state, committed)
+    }
+  }
+
+  private async listOffsets(leader: Address, states: readonly PartitionState[]) {
+    const { validation } = this
+    const { cluster, service } = this.run
+    const list = async (lookups: Lookup[], timestamp: number, isolationLevel: number) => {
+      const needing = states.filter(({ cursor: { lookup } }) => lookup && lookups.includes(lookup))
+      if (needing.length === 0) return new Map<string, never>()
+      const topics = byTopic(needing, ({ partition }) => ({ partition: partition.id, timestamp }))
+      const response = cluster.send(leader, broker => broker.listOffsets({ isolationLevel, topics }))
+      return byName(await whileOverdue(response, { dueMs: lookupOverdueMs }, () => cluster.refresh(needing)))
+    }
+    const startedAt = now()
+    const [logStarts, logEnds, highWatermarks] = await Promise.all([
+      list(['earliest', 'zero', 'bounds', 'range'], earliest, service.fetch.isolationLevel),
+      list(['end', 'latest', 'zero', 'bounds', 'range'], latest, service.fetch.isolationLevel),
+      list(['bounds', 'range'], latest, isolationLevels.readUncommitted),
+    ])
+    const listed = { logStarts, logEnds, highWatermarks, tookMs: now() - startedAt }
+    const epochEnds = await validation.fetchEpochEnds(leader, states, listed)
+    const nextEpochEnds = await validation.fetchNextEpochEnds(leader, states, listed, epochEnds)
+    return (state: PartitionState) => {
+      if (state.cursor.lookup === 'end') this.starts.logEndFound(state, known(offsetOf(logEnds, state)))
+      else if (state.cursor.awaitsValidation) validation.validate(state, { ...listed, epochEnds, nextEpochEnds })
+      else this.starts.resetAnswered(state, end => offsetOf(end === 'earliest' ? logStarts : logEnds, state))
+    }
+  }
+}

@@ -1,0 +1,162 @@
+import { byName, byTopic, errorOf } from '../../../cluster/by-topic'
+import { kindOf, retriableError } from '../../../cluster/failures'
+import type { Address } from '../../../cluster/requests'
+import { whileOverdue } from '../../../support/timing'
+import type { Commits } from '../commits/commits'
+import type { PartitionState } from '../partition-state'
+import type { Retries } from '../retries'
+import type { RunState } from '../state'
+import { known, type LogBounds } from './known-log'
+import { lookupOverdueMs, type OffsetResults, offsetOf } from './offset-responses'
+
+/**
+ * The timeout of an OffsetForLeaderEpoch request, on top of the time that the preceding ListOffsets requests took.
+ * After a failure, later validations still send the request, because the network may have been at fault. But they use
+ * the shorter timeout, so that a broker that never answers the request delays them only briefly.
+ */
+const epochEndsMs = { usual: 500, afterFailure: 50 }
+/** How often a validation is retried if OffsetForLeaderEpoch returns an error code for the partition. */
+const epochRetries = 3
+/** Stands for a log end that is not known. It is greater than every offset, so no offset counts as truncated. */
+const unbounded = 2n ** 63n
+
+/** A leader's responses to the ListOffsets requests of one lookup, and how long they took. */
+interface ListedOffsets {
+  readonly logStarts: OffsetResults
+  readonly logEnds: OffsetResults
+  readonly highWatermarks: OffsetResults
+  readonly tookMs: number
+}
+
+interface LeaderResponses extends ListedOffsets {
+  readonly epochEnds: OffsetResults
+  readonly nextEpochEnds: OffsetResults
+}
+
+/**
+ * Checks that a partition's position is still in the leader's log, as Java's consumer does (KIP-320). The log may have
+ * been truncated in an unclean leader election, shortened by retention, or replaced by that of a recreated topic.
+ *
+ * A validation is due after OFFSET_OUT_OF_RANGE, or when `KnownLog` suspects a change. `OffsetLookups` then sends
+ * ListOffsets, and calls `fetchEpochEnds()`, `fetchNextEpochEnds()` and `validate()`, in that order.
+ */
+export class PositionValidation {
+  private epochEndsMs = epochEndsMs.usual
+
+  constructor(
+    private readonly run: RunState,
+    private readonly commits: Commits,
+    private readonly retries: Retries,
+  ) {}
+
+  /** For the partitions that await validation, asks where the leader epoch of their last fetched records ends. */
+  fetchEpochEnds(leader: Address, states: readonly PartitionState[], listed: ListedOffsets): Promise<OffsetResults> {
+    const isValidatedHere = ({ name, cursor }: PartitionState) =>
+      cursor.awaitsValidation && !errorOf(listed.logStarts.get(name))
+    return this.requestEpochEnds(leader, states.filter(isValidatedHere), listed.tookMs)
+  }
+
+  /**
+   * For the partitions with `fromBeginning` whose log has lost records, asks about the following epoch too. That tells
+   * a truncation from a recreated topic. A recreated topic can be in the same epoch as the old topic, and then reports
+   * the end of its log as that epoch's end. Only after an election does the leader know the following epoch.
+   */
+  fetchNextEpochEnds(
+    leader: Address,
+    states: readonly PartitionState[],
+    listed: ListedOffsets,
+    epochEnds: OffsetResults,
+  ): Promise<OffsetResults> {
+    const mayBeRecreated = ({ name, topic, cursor: { position }, log }: PartitionState) =>
+      this.run.service.fromBeginning(topic) &&
+      position !== null &&
+      log.hasLost(position, BigInt(epochEnds.get(name)?.offset ?? -1))
+    return this.requestEpochEnds(leader, states.filter(mayBeRecreated), listed.tookMs, 1)
+  }
+
+  /**
+   * Brings the buffer, the position and the committed offset in line with the log that the leader has just reported.
+   * OFFSET_OUT_OF_RANGE alone does not move the position, because a lagging replica returns that error for valid
+   * offsets too. Throws if the responses lack an offset that is needed.
+   */
+  validate(state: PartitionState, responses: LeaderResponses): void {
+    const bounds = this.boundsOf(state, responses)
+    const { service } = this.run
+    const { cursor, partition, log } = state
+    const { knownPosition: position, lookup, buffer } = cursor
+    if (bounds.start < 0n || bounds.highWatermark < 0n) throw retriableError('The leader does not know its offsets yet')
+    log.checked()
+    const isLastCopy = position < bounds.start && !buffer.isEmpty
+    const resumeAt = isLastCopy ? position : log.resumeAt(position, bounds, service.fromBeginning(state.topic))
+    if (resumeAt !== position) {
+      cursor.validated(known(resumeAt))
+      this.commits.wasReset(state)
+      if (resumeAt < bounds.end) cursor.backlogSeen(true)
+      service.events.offsetOutOfRange(partition, position, resumeAt)
+    } else {
+      if (isLastCopy) cursor.bufferIsLastCopy()
+      else cursor.validated(position)
+      if (lookup === 'range')
+        this.retries.requestFailed(state, retriableError(`Offset ${buffer.fetchOffset} is out of range`))
+    }
+    this.commits.withdrawIf(state, committed => log.isCutOff(committed, bounds), resumeAt < position)
+  }
+
+  private boundsOf(state: PartitionState, responses: LeaderResponses): LogBounds {
+    const { logStarts, logEnds, highWatermarks, epochEnds, nextEpochEnds } = responses
+    const { name, log } = state
+    const { knownPosition: position, lookup } = state.cursor
+    const start = offsetOf(logStarts, state)
+    const errorCode = epochEnds.get(name)?.errorCode || nextEpochEnds.get(name)?.errorCode
+    if (errorCode) {
+      const error = retriableError(`error code ${errorCode} for the leader epoch of ${name}`)
+      if (log.countEpochError() <= epochRetries) throw error
+      this.reportMissingEpochs(error)
+    }
+    const epochEnd = BigInt(epochEnds.get(name)?.offset ?? -1)
+    // A new leader's high watermark lags until its followers have fetched, and Kafka withholds it meanwhile (KIP-207).
+    // So a high watermark that is missing or below the position is ignored, unless OFFSET_OUT_OF_RANGE or the end of
+    // the epoch has shown that the position is no longer in the log.
+    const isLost = lookup === 'range' || log.hasLost(position, epochEnd)
+    const isWithheld = [logEnds, highWatermarks].some(results => errorOf(results.get(name)))
+    if (!isLost && (isWithheld || offsetOf(highWatermarks, state) < position))
+      return { start, end: unbounded, highWatermark: unbounded, epochEnd }
+    const hasLaterEpoch = BigInt(nextEpochEnds.get(name)?.offset ?? -1) >= 0n
+    const [end, highWatermark] = [offsetOf(logEnds, state), offsetOf(highWatermarks, state)]
+    return { start, end, highWatermark, epochEnd, hasLaterEpoch }
+  }
+
+  /**
+   * Sends OffsetForLeaderEpoch. Rejects if the leader cannot be reached. After any other failure it returns no results,
+   * so that the partitions of a broker that does not answer this request are still consumed.
+   */
+  private async requestEpochEnds(
+    leader: Address,
+    states: readonly PartitionState[],
+    listOffsetsMs: number,
+    epochsLater = 0,
+  ) {
+    const { cluster } = this.run
+    const none = new Map<string, never>()
+    const asked = states.filter(({ log }) => log.epoch >= 0)
+    if (asked.length === 0) return none
+    const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch + epochsLater }))
+    try {
+      const limitMs = this.epochEndsMs + listOffsetsMs
+      const response = cluster.sendOptional(leader, broker => broker.offsetForLeaderEpoch({ topics }), limitMs)
+      const results = byName(await whileOverdue(response, { dueMs: lookupOverdueMs }, () => cluster.refresh(asked)))
+      this.epochEndsMs = epochEndsMs.usual
+      return results
+    } catch (error) {
+      if (kindOf(error) === 'unreachable') throw error
+      this.epochEndsMs = epochEndsMs.afterFailure
+      this.reportMissingEpochs(error)
+      return none
+    }
+  }
+
+  private reportMissingEpochs(error: unknown): void {
+    const consequence = 'a truncated log is noticed only while it is shorter than the position'
+    this.run.reporter.featureUnavailable('OffsetForLeaderEpoch', error, consequence)
+  }
+}

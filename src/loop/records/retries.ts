@@ -1,0 +1,203 @@
+import { isMembershipLost, isRebalancing, kindOf, maxBackoffMs, retriableError } from '../../cluster/failures'
+import { describeError } from '../../support/errors'
+import { now } from '../../support/timing'
+import type { PartitionState } from './partition-state'
+import type { Cursor } from './positions/cursor'
+import type { Attempt } from './service'
+import type { RunState } from './state'
+
+/**
+ * A series of consecutive errors of one partition's handler, or of its `onPartitionsAssigned`. kafkajs' retrier counts
+ * the errors and sets the delays between the attempts.
+ */
+class Streak {
+  /** Reports this retry's outcome to the retrier. Null during a back-off, when the handler must not be called. */
+  attempt: { resolve(): void; reject(error: unknown): void } | null = null
+  /** The earliest time of the next attempt, by `now()`. */
+  dueAt = 0
+  /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
+  isForgiven = false
+  /**
+   * The position at the latest error, once the handler has failed at least twice in a row; null before that. Failures
+   * on both sides of a rebalance count, although the rebalance resets the retry count.
+   */
+  repeated: Pick<Cursor, 'position'> | null = null
+  /** Lets `onPartitionsAssigned` be called again; null if the errors are not that callback's. */
+  callAgain: (() => void) | null = null
+  /** When the latest error happened, by `now()`. */
+  failedAt = now()
+
+  constructor(public error: unknown) {}
+}
+
+/**
+ * Decides when to retry a partition whose handler, `onPartitionsAssigned`, Fetch or offset lookup failed, and when to
+ * crash the consumer.
+ */
+export class Retries {
+  private readonly streaks = new Map<PartitionState, Streak>()
+  /** When the latest back-off after a failed request ends. */
+  private retryAt = 0
+
+  constructor(private readonly run: RunState) {}
+
+  /**
+   * Delays the partition's next request after its offset lookup or Fetch has failed. If other partitions are backing
+   * off already, this partition is retried together with them, so that each broker gets one request. It gets a back-off
+   * of its own only if theirs lasts more than twice as long as it needs.
+   */
+  requestFailed(state: PartitionState, error: unknown): void {
+    if (this.run.isStopped || state.partition.phase === 'gone') return
+    try {
+      const delayMs = state.backoff.failed(error)
+      const remainingMs = this.retryAt - now()
+      if (remainingMs <= 0 || remainingMs > 2 * delayMs) this.retryAt = now() + delayMs
+      state.backoff.waitUntil(this.retryAt)
+      void this.run.cluster.refresh([state])
+    } catch {
+      // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes
+      // the consumer, and a fatal error is treated like an error of the handler. But until the loop has started and
+      // `onPartitionsAssigned` has succeeded, the request is only retried.
+      if (!this.run.isRunning || state.partition.phase === 'waiting') state.backoff.waitUntil(now() + maxBackoffMs)
+      else if (kindOf(error) === 'denied') this.run.crash(error)
+      else if (this.mayAttemptOrWake(state)) this.failed(state, error)
+    }
+  }
+
+  /** Passes an error, usually the handler's, to kafkajs' retrier, which backs the partition off or gives up. */
+  failed(state: PartitionState, thrown: unknown): void {
+    if (!this.run.isRunning || state.partition.phase === 'gone') return
+    // A handler can throw a group error such as ILLEGAL_GENERATION if it calls `transaction.sendOffsets()` during a
+    // rebalance. kafkajs then rejoins instead of crashing. To avoid a crash here too, the error is made retriable.
+    const error = isRebalancing(thrown) || isMembershipLost(thrown) ? retriableError(describeError(thrown)) : thrown
+    const streak = this.streaks.get(state)
+    if (streak && !streak.isForgiven) {
+      streak.attempt?.reject(error)
+      streak.attempt = null
+      streak.error = error
+      streak.failedAt = now()
+    } else this.beginStreak(state, error)
+    if (streak && error === thrown) this.streaks.get(state)!.repeated = { position: state.cursor.position }
+  }
+
+  /** Like `failed()`, for an error of `onPartitionsAssigned`. Resolves when the callback may be called again. */
+  callbackFailed(state: PartitionState, error: unknown): Promise<void> {
+    this.failed(state, error)
+    const streak = this.streaks.get(state)
+    return streak ? new Promise(resolve => (streak.callAgain = resolve)) : Promise.resolve()
+  }
+
+  /**
+   * Drives the retries of a failed `onPartitionsAssigned`: lets it be called again when the back-off has ended, and
+   * resets the retry count once it has succeeded. For the handler, `Workers` does both.
+   */
+  update(state: PartitionState): void {
+    const callAgain = this.streaks.get(state)?.callAgain
+    if (!callAgain) return
+    if (state.partition.wasActivated) this.endStreak(state)
+    else if (this.mayAttemptOrWake(state)) callAgain()
+  }
+
+  /**
+   * Starts kafkajs' retrier at a partition's first error. The retrier wants to make each attempt itself, but only
+   * `Workers` may call the handler. So the retrier gets a stand-in, `attempt`:
+   * - The first call rejects with the error that has already happened.
+   * - Each later call lets a worker run the handler again. `failed()` or `endStreak()` then settles the call's promise.
+   */
+  private beginStreak(state: PartitionState, error: unknown): void {
+    const streak = new Streak(error)
+    this.streaks.set(state, streak)
+    let retries = 0
+    const attempt: Attempt = retryCount => {
+      retries = retryCount
+      return retryCount === 0 ? Promise.reject(error) : this.attempt(state, streak)
+    }
+    this.run.service.retry(attempt).catch(crash => {
+      if (crash.name === 'KafkaJSNumberOfRetriesExceeded')
+        this.run.inBackground(() => this.postpone(crash, retries, state, streak))
+      else this.run.crash(crash)
+    })
+  }
+
+  /**
+   * Delays the crash after kafkajs' retrier has given up: makes `attempts` further attempts, `maxWaitTimeInMs` apart.
+   * In stock kafkajs, each retry can also wait that long for the Fetch of an idle broker. Without these attempts, a
+   * service could crash in an outage that it survives with stock kafkajs.
+   */
+  private async postpone(crash: unknown, attempts: number, state: PartitionState, streak: Streak): Promise<void> {
+    const { run } = this
+    for (let i = 0; i < attempts; i++) {
+      streak.dueAt = now() + run.service.fetch.maxWaitTime
+      try {
+        return await this.attempt(state, streak)
+      } catch (error) {
+        // The retrier is used only to classify the error. If the error is not retriable, the consumer crashes at once.
+        run.service.retry(async retryCount => (retryCount === 0 ? Promise.reject(error) : undefined)).catch(run.crash)
+      }
+    }
+    run.crash(crash)
+  }
+
+  private attempt(state: PartitionState, streak: Streak): Promise<void> {
+    return new Promise((resolve, reject) => {
+      streak.attempt = { resolve, reject }
+      this.run.wake(state)
+    })
+  }
+
+  /** Called when the partition's handler has succeeded, or the member has given the partition up. */
+  endStreak(state: PartitionState): void {
+    const streak = this.streaks.get(state)
+    streak?.attempt?.resolve()
+    // Partitions that `coPartitioned` keeps together are retried together, and must not wait for one that is gone.
+    streak?.callAgain?.()
+    this.streaks.delete(state)
+  }
+
+  /**
+   * Resets all retry counts after each rebalance round, like kafkajs. This matters when all members fail, say in a
+   * database outage: the first crash causes a rebalance, which gives the other members new retries before they crash
+   * too.
+   */
+  forgiveAll(): void {
+    for (const streak of this.streaks.values()) streak.isForgiven = true
+  }
+
+  /** Whether any partition `hasFailedTwice()`. */
+  get keepsFailing(): boolean {
+    return [...this.streaks.keys()].some(state => this.hasFailedTwice(state))
+  }
+
+  /**
+   * Whether the partition's handler or `onPartitionsAssigned` has failed at least twice in a row. A partition does not
+   * count if its failing record will not be delivered again, for example after a `seek()` past that record.
+   */
+  hasFailedTwice(state: PartitionState): boolean {
+    const { cursor, buffer } = state
+    const repeated = this.streaks.get(state)?.repeated
+    if (!repeated || !buffer.mayHaveRecords) return false
+    return repeated.position === null ? cursor.position === null : !cursor.isPast(repeated.position)
+  }
+
+  /** False during the back-off after an error of the partition's handler. */
+  mayAttemptOrWake(state: PartitionState): boolean {
+    const streak = this.streaks.get(state)
+    return !streak || (streak.attempt !== null && this.run.isDueOrWake(streak.dueAt))
+  }
+
+  /** The opposite of `mayAttemptOrWake()`, for an observer, which must not wake the consume loop. */
+  isBackingOff(state: PartitionState): boolean {
+    const streak = this.streaks.get(state)
+    return streak !== undefined && (streak.attempt === null || now() < streak.dueAt)
+  }
+
+  /** When the error of `errorOf()` happened, by `now()`; null if there is none. */
+  failedAt(state: PartitionState): number | null {
+    return this.streaks.get(state)?.failedAt ?? null
+  }
+
+  /** The last error of the partition's handler; undefined if the handler has succeeded since, or has never failed. */
+  errorOf(state: PartitionState): unknown {
+    return this.streaks.get(state)?.error
+  }
+}

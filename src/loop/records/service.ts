@@ -1,0 +1,74 @@
+import type { FetchedPartition, FetchSettings, MemberIdentity, Offsets } from '../../cluster/requests'
+import type { Partition } from '../group/partitions'
+
+/** The options and handlers of the application ("the service"). `src/loop/run/service.ts` reads them from kafkajs. */
+export interface Service {
+  readonly topics: readonly string[]
+  readonly fetch: FetchSettings
+  readonly maxBytesPerPartition: number
+  /** How many handlers may run at once: kafkajs' option `partitionsConsumedConcurrently`. */
+  readonly concurrency: number
+  readonly autoCommit: boolean
+  readonly autoCommitInterval: number | null
+  readonly autoCommitThreshold: number | null
+  readonly eachBatchAutoResolve: boolean
+  /** If the service passes both `eachMessage` and `eachBatch`, only `eachMessage` is called, as in kafkajs. */
+  readonly eachMessage: ((payload: object) => unknown) | undefined
+  readonly eachBatch: ((payload: object) => unknown) | undefined
+  readonly events: RecordEvents
+  fromBeginning(topic: string): boolean
+  isPaused(partition: Partition): boolean
+  /** Pauses the partition, and returns a function that resumes it. */
+  pause(partition: Partition): () => void
+  /** Returns and forgets any offset that a producer of the same `Kafka` instance committed with `sendOffsets()`. */
+  takeTransactionOffset(partition: Partition): bigint | undefined
+  /**
+   * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or
+   * the error is not retriable, rejects with the error that kafkajs would report in its CRASH event.
+   */
+  retry(attempt: Attempt): Promise<void>
+  /** Decodes fetched records, and decompresses them with the compression codecs that are registered in kafkajs. */
+  decode(topic: string, fetchOffset: bigint, fetched: FetchedPartition): Promise<Batch>
+  /** Concatenates consecutive batches of one partition. */
+  join(batches: readonly Batch[]): Batch
+  /** The error that kafkajs' `heartbeat()` and commits reject with in a rebalance. */
+  rebalanceError(): Error
+}
+
+/** The consume loop calls these methods to emit kafkajs' instrumentation events and log lines. No method throws. */
+export interface RecordEvents {
+  fetchStarted(nodeId: number): void
+  fetchEnded(nodeId: number, durationMs: number): void
+  batchStarted(batch: BatchSummary): void
+  batchEnded(batch: BatchSummary, durationMs: number): void
+  committed(request: MemberIdentity & Offsets): void
+  handlerFailed(partition: Partition, offset: bigint, error: unknown): void
+  offsetOutOfRange(partition: Partition, offset: bigint, resetTo: bigint): void
+  readReplicaChanged(partition: Partition, nodeId: number): void
+}
+
+/** The part of kafkajs' `Batch` class that the consume loop uses. `eachBatch` gets such an object as `batch`. */
+export interface Batch {
+  highWatermark: string
+  /** The records for the handler. Control records (transaction markers) and aborted records are left out. */
+  messages: { offset: string }[]
+  /**
+   * Null if log compaction has emptied the batch. Unlike `messages`, `firstOffset()` and `lastOffset()` include control
+   * records and aborted records.
+   */
+  firstOffset(): string | null
+  lastOffset(): string
+}
+
+export interface BatchSummary {
+  readonly partition: Partition
+  readonly size: number
+  readonly firstOffset: bigint
+  readonly lastOffset: bigint
+  /** Where the next batch begins. It exceeds `lastOffset + 1` if compaction has removed this batch's last records. */
+  readonly nextOffset: bigint
+  readonly highWatermark: bigint
+}
+
+/** One try of `Service.retry`. `retryCount` is 0 for the first. */
+export type Attempt = (retryCount: number) => Promise<void>

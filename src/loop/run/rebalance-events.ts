@@ -1,0 +1,125 @@
+import { isUnknownMember } from '../../cluster/failures'
+import type { InBackground } from '../../support/background'
+import { timers, within } from '../../support/timing'
+import type { Membership } from '../group/membership'
+import type { Partition, Partitions } from '../group/partitions'
+import type { Rewinds } from '../records/positions/rewinds'
+import type { Starts } from '../records/positions/starts'
+import type { RunState } from '../records/state'
+import type { Events } from './events'
+
+/**
+ * Emits kafkajs' events REBALANCING and GROUP_JOIN when the member's partitions, id or leadership have changed. The
+ * events are not simply emitted before and after each round, because listeners rely on these guarantees of stock
+ * kafkajs (see also `Rewinds`):
+ * - No handler starts between the two events. So a member that keeps consuming emits them back to back.
+ * - GROUP_JOIN lists every partition whose handler runs. So a new partition waits for the event, and a revoked
+ *   partition stays listed until its handler has returned.
+ * - The next owner of a partition starts at the offset that a REBALANCING listener commits. So REBALANCING is emitted
+ *   after the handler of a revoked partition has returned, and before the partition is released.
+ */
+export class RebalanceEvents {
+  /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
+  private isRebalancing = false
+  /**
+   * True if the member has revoked all partitions for an eager rebalance, or has lost its membership, and the next
+   * round has not ended yet. GROUP_JOIN is not emitted until that round has ended.
+   */
+  private awaitsRound = false
+  /** What the last GROUP_JOIN event has reported. */
+  private told = { partitions: new Set<Partition>(), memberId: '', isLeader: false }
+  /** Pending while the events wait for running handlers to return, or the handlers wait for the events' listeners. */
+  private emitting: Promise<void> | undefined
+
+  constructor(
+    private readonly events: Events,
+    private readonly membership: Membership,
+    private readonly partitions: Pick<Partitions, 'held'>,
+    private readonly records: RunState,
+    private readonly rewinds: Rewinds,
+    private readonly starts: Pick<Starts, 'listed'>,
+    private readonly inBackground: InBackground,
+  ) {}
+
+  /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
+  started(): void {
+    this.emitGroupJoin()
+    this.rewinds.announced(this.told.partitions)
+  }
+
+  /**
+   * Called before a JoinGroup. Emits REBALANCING if the member has lost its membership. In other cases it is not known
+   * yet whether the round will change anything for this member.
+   */
+  joining(reason: string): void {
+    if (!this.records.isRunning || !this.membership.wasLost || this.awaitsRound) return
+    if (isUnknownMember(this.membership.joinError)) this.events.unknownMember(reason)
+    this.awaitsRound = true
+    this.update()
+  }
+
+  joined(): void {
+    this.awaitsRound = false
+    this.update()
+  }
+
+  /** Resolves when revoked partitions may be released. Until then, a REBALANCING listener can commit their offsets. */
+  async releasing(): Promise<void> {
+    const { events, records, membership } = this
+    if (!records.isRunning) return
+    this.awaitsRound = Number.isFinite(membership.revokedAllAt)
+    this.update()
+    if (this.emitting && events.hasListeners('rebalancing'))
+      await within(this.emitting, membership.options.drainTimeoutMs)
+  }
+
+  private update(): void {
+    if (this.isDue && !this.emitting) this.inBackground(() => (this.emitting = this.emitWhileDue()))
+  }
+
+  private async emitWhileDue(): Promise<void> {
+    const { events, rewinds, membership } = this
+    do {
+      const mayDiscard =
+        !membership.options.serviceKeepsUncommittedRecords &&
+        (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
+      if (mayDiscard) await rewinds.finishCalls()
+      if (this.records.isRunning) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
+    } while (this.isDue)
+    rewinds.announced(this.told.partitions)
+    this.emitting = undefined
+  }
+
+  private async emit(): Promise<void> {
+    const { rejoinReason, lastRound } = this.membership
+    if (!this.isRebalancing) this.events.rebalancing(rejoinReason ?? lastRound!.reason)
+    this.isRebalancing = true
+    // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished,
+    // and no I/O callback has had a chance to resume a handler between the two events.
+    await new Promise(resolve => timers.nextTick(resolve))
+    if (!this.awaitsRound) this.emitGroupJoin()
+  }
+
+  private emitGroupJoin(): void {
+    const { inUse } = this
+    const round = this.membership.lastRound!
+    this.isRebalancing = false
+    this.told = { partitions: new Set(inUse), memberId: round.memberId, isLeader: round.leaderId === round.memberId }
+    this.starts.listed(inUse)
+    this.events.groupJoin(round, inUse)
+  }
+
+  private get isDue(): boolean {
+    if (!this.records.isRunning) return false
+    if (this.isRebalancing) return !this.awaitsRound
+    const { inUse, told } = this
+    const { memberId, leaderId } = this.membership.lastRound!
+    if (memberId !== told.memberId || (leaderId === memberId) !== told.isLeader) return true
+    return inUse.length !== told.partitions.size || inUse.some(partition => !told.partitions.has(partition))
+  }
+
+  /** The assigned partitions, and the revoked ones whose handler still runs. */
+  private get inUse(): Partition[] {
+    return this.partitions.held.filter(each => each.phase !== 'draining' || this.records.turns.has(each.name))
+  }
+}

@@ -1,0 +1,23 @@
+import { expect, test } from '@jest/globals'
+import { kindOf } from '../../cluster/failures'
+import type { KafkaJSConnection } from '../../kafkajs/internals'
+import { ServiceFunctions } from './service-functions'
+
+function guarded(sasl: object) {
+  const connection: Pick<KafkaJSConnection, 'sasl'> = { sasl }
+  new ServiceFunctions(() => true, { warn() {} }).guardSasl(connection)
+  return connection.sasl!
+}
+
+test('a password that a service renews in its own object is used for the next connection', () => {
+  const sasl = { mechanism: 'plain', username: 'orders', password: 'old' }
+  const used = guarded(sasl)
+  sasl.password = 'new'
+  expect(used).toHaveProperty('password', 'new')
+})
+
+test("the service's sasl object is never written to, so it may be frozen", async () => {
+  const used = guarded(Object.freeze({ mechanism: 'oauthbearer' }))
+  used.authenticationProvider = () => ({ authenticate: () => Promise.reject(new TypeError('fetch failed')) })
+  expect(await used.authenticationProvider({}).authenticate().catch(kindOf)).toBe('unreachable')
+})

@@ -1,0 +1,94 @@
+import { kindOf } from '../cluster/failures'
+import type { PartitionsByTopic } from '../planner/partition-lists'
+import type { HandOverState } from './rebalance-report'
+
+/**
+ * The state of a consumer in its group:
+ * - `stopped`: the consumer has not been started, has stopped or has crashed;
+ * - `joining`: a rebalance is under way. The partitions that the consumer keeps are still consumed;
+ * - `consuming`: the group is stable;
+ * - `stuck`: the consumer has left the group because a handler makes no progress;
+ * - `leaving`: the consumer has been stopped, and commits its last offsets.
+ */
+export type MemberState = 'stopped' | 'joining' | 'consuming' | 'stuck' | 'leaving'
+
+/** The result of `status()`. See docs/api.md. */
+export interface ConsumerStatus {
+  readonly state: MemberState
+  /** When the consumer entered `state`; null if it was never started. */
+  readonly since: Date | null
+  /** The consumer's part in a hand-over; null if it has none. A hand-over changes neither `ready` nor `healthy`. */
+  readonly handOver: HandOverState | null
+  /** The number of partitions assigned to the consumer. */
+  readonly partitions: number
+  /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
+  readonly lastHandledAt: Date | null
+  /**
+   * For how many ms the consumer has been unable to take part in its group, to read one of its partitions, or to
+   * commit: the longest such stall, counted across crashes and restarts. It is 0 for a stall of less than 10 s, for an
+   * idle or paused partition, and once the application has stopped the consumer. With a plain assigner it is always 0.
+   * For a partition whose handler has failed, the value stands still while the retry makes progress or waits its turn.
+   */
+  readonly stalledMs: number
+  /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
+  readonly ready: boolean
+  /**
+   * For a liveness probe. False if the consumer:
+   * - has crashed and is not restarted;
+   * - is denied access by the broker;
+   * - is stuck in a handler or in `onPartitionsAssigned` (with a plain assigner, a stuck handler goes unnoticed);
+   * - is assigned only some of the partitions that `coPartitioned` keeps together.
+   */
+  readonly healthy: boolean
+  /** A human-readable description of the consumer's problem or stall. If there is neither, it is the value of `state`. */
+  readonly reason: string
+}
+
+/** What `handOver()` resolves with. */
+export interface HandOverResult {
+  /**
+   * Why it has returned:
+   * - `complete`: no partition is left to hand over, or there was none and the consumer has left its group;
+   * - `timeout`: `timeoutMs` has passed;
+   * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
+   * - `failing`: the handler or `onPartitionsAssigned` keeps throwing, so the partitions are better off elsewhere;
+   * - `disabled`: `takeOverTimeoutMs` or `timeoutMs` is 0;
+   * - `no-version`: the member has no `version`, so no new member waits for it;
+   * - `static-member`, `eager`, `unsupported-leader`: waiting is useless, because the member has a `groupInstanceId`,
+   *   the group does not rebalance cooperatively, or its leader is another client.
+   */
+  readonly outcome:
+    | 'complete'
+    | 'timeout'
+    | 'stopped'
+    | 'failing'
+    | 'disabled'
+    | 'no-version'
+    | 'static-member'
+    | 'eager'
+    | 'unsupported-leader'
+  /** The partitions that other members have taken. */
+  readonly handedOver: PartitionsByTopic
+  /** The partitions that were not handed over. They move when the consumer leaves its group. */
+  readonly remaining: PartitionsByTopic
+}
+
+export const notStarted: ConsumerStatus = {
+  state: 'stopped',
+  since: null,
+  handOver: null,
+  partitions: 0,
+  lastHandledAt: null,
+  stalledMs: 0,
+  ready: false,
+  healthy: true,
+  reason: 'stopped',
+}
+
+/** Whether a crash makes a consumer unhealthy until it has joined again: no restart follows, or access is denied. */
+export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
+  !willRestart || [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
+
+/** Describes a hang if the function named `of` has made no progress for over `limitMs`; otherwise returns null. */
+export const describeHang = ({ of, ms }: { of: string; ms: number }, limitMs: number): string | null =>
+  ms > limitMs ? `${of} has made no progress for ${Math.round(ms / 1000)} s` : null
