@@ -21,6 +21,13 @@ export interface Command {
 /** Thrown for invalid flags or arguments. The program prints the message and the command's usage, and exits with 2. */
 export class UsageError extends Error {}
 
+/** Thrown for a flag that the command does not have, if the flag is safe to print. */
+export class UnknownOption extends UsageError {
+  constructor(readonly flag: string) {
+    super(`unknown option ${flag}`)
+  }
+}
+
 /** Thrown for an expected failure, like an unreachable broker. The program prints only the message and exits with 1. */
 export class CommandError extends Error {
   constructor(
@@ -38,29 +45,50 @@ export class InputError extends CommandError {}
 
 type Flags<Options extends ParseArgsConfig['options']> = ReturnType<typeof parseArgs<{ options: Options }>>['values']
 
+type FlagOptions = NonNullable<ParseArgsConfig['options']>
+
+/** Reads the flags of a command that takes no other arguments. */
+export const parseFlags = <const Options extends FlagOptions>(args: string[], options: Options): Flags<Options> =>
+  parseArguments(args, options, 0).values
+
 /**
- * Reads a command's flags. The error for an unexpected argument gives the argument's position and not its text, because
- * the text may be the rest of an unquoted password.
+ * Reads a command's flags, and up to `maxPositionals` other arguments. An error repeats no value. It gives the position
+ * of an unexpected argument and not its text, because the text may be the rest of an unquoted password.
  */
-export function parseFlags<const Options extends NonNullable<ParseArgsConfig['options']>>(
+export function parseArguments<const Options extends FlagOptions>(
   args: string[],
   options: Options,
-): Flags<Options> {
-  let place = 'after the command'
+  maxPositionals: number,
+): { values: Flags<Options>; positionals: string[] } {
+  let previous: string | undefined
+  let positionals = 0
   for (const token of parseArgs({ args, options, strict: false, tokens: true }).tokens) {
     if (token.kind === 'option-terminator') continue
-    if (token.kind === 'positional')
-      throw new UsageError(`unexpected argument ${place}; a value with spaces needs quotes`)
-    if (!Object.hasOwn(options, token.name)) throw new UsageError(`unknown option ${place}`)
+    if (token.kind === 'positional') {
+      if (++positionals <= maxPositionals) continue
+      if (maxPositionals > 0) throw new UsageError('too many arguments; a path with spaces needs quotes')
+      if (!previous) throw new UsageError('unexpected argument after the command; each value needs its flag')
+      const advice = options[previous]!.type === 'boolean' ? 'it takes no value' : 'a value with spaces needs quotes'
+      throw new UsageError(`unexpected argument after --${previous}; ${advice}`)
+    }
+    if (!Object.hasOwn(options, token.name)) {
+      const [typed = ''] = args[token.index]!.split('=')
+      if (previous !== secretFlag && looksLikeFlag.test(typed)) throw new UnknownOption(typed)
+      throw new UsageError(`unknown option after ${previous ? `--${previous}` : 'the command'}`)
+    }
     const flag = `--${token.name}`
     if (options[token.name]!.type === 'boolean') {
       if (token.inlineValue) throw invalidFlag(flag, 'no value')
     } else if (token.value === undefined || (!token.inlineValue && /^-./s.test(token.value)))
       throw invalidFlag(flag, `a value; write ${flag}=VALUE if it begins with a dash`)
-    place = `after ${flag}`
+    previous = token.name
   }
-  return parseArgs({ args, options }).values
+  return parseArgs({ args, options, allowPositionals: true }) as { values: Flags<Options>; positionals: string[] }
 }
+
+const secretFlag = 'sasl-password'
+/** Leaves out what may have a value stuck to it, such as `-psecret`, `--key:secret` or `--sasl-passwordsecret`. */
+const looksLikeFlag = /^(?!.*password.)(-[a-z]|--[a-z][a-z._-]{0,29})$/i
 
 /** Creates the error for a flag's invalid value. The message omits the value, which may be a misplaced secret. */
 export const invalidFlag = (flag: string, expected: string): UsageError =>

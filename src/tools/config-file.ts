@@ -1,4 +1,5 @@
-import { existsSync } from 'node:fs'
+import { isUtf8 } from 'node:buffer'
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { KafkaConfig } from 'kafkajs'
@@ -6,9 +7,13 @@ import { within } from '../support/timing'
 import { UsageError } from './command'
 import { errorName } from './error-names'
 import { isObject } from './fields'
+import { mebibyte, readInputFile, saveAsUtf8 } from './input'
 
 /** How long the `--config` module may take to load. It can be slow, for example if it fetches a secret. */
 const loadMs = 10_000
+
+/** Node's loader has no limit of its own. This one leaves room for a bundle. */
+export const maxConfigBytes = 8 * mebibyte
 
 /** Whether `broker` is a plain `host:port`. Unlike a URL, such an address cannot contain credentials. */
 export const isAddress = (broker: unknown): boolean =>
@@ -28,13 +33,17 @@ const expected: Record<string, [string, (value: unknown) => boolean]> = {
 /**
  * Runs the CommonJS or ES module of `--config`, and returns the options for `new Kafka()` that it exports.
  *
- * @throws UsageError if the module cannot be loaded or exports something else. The message quotes nothing from the
- *   file.
+ * @throws UsageError or InputError if the module cannot be loaded or exports something else. The message quotes nothing
+ *   from the file.
  */
 export async function loadConfig(file: string): Promise<Partial<KafkaConfig>> {
   const invalid = (problem: string) => new UsageError(`--config: ${problem}`)
   const path = resolve(file)
   if (!existsSync(path)) throw invalid('no such file')
+  const stats = statSync(path)
+  if (!stats.isFile() && !stats.isDirectory()) throw invalid('expected a file, not a pipe or a device')
+  if (stats.isFile() && !isUtf8(await readInputFile(path, '--config', maxConfigBytes)))
+    throw invalid(`the file is not UTF-8 text; ${saveAsUtf8}`)
   const loading = exportOf(path).then(options => ({ options }))
   const loaded = await within(loading, loadMs).catch(error => {
     throw invalid(`cannot be loaded: it throws ${errorName(error)}; run it with node to see why`)

@@ -1,8 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { temporaryDirectory } from '../../test/support/watchdog'
 import { connectionSettings } from './connection-flags'
+import { fileWith, certificate as pem, privateKey } from './testing/files'
 import { run } from './testing/run'
 
 test('reads connection settings from flags, and missing ones from the environment', async () => {
@@ -13,9 +14,8 @@ test('reads connection settings from flags, and missing ones from the environmen
   expect(await connectionSettings(flags, env)).toMatchObject({ groupId: 'g', client, timeoutMs: 7 })
 })
 
-const file = __filename
-const pem = readFileSync(file, 'utf8')
-const identity = { cert: pem, key: pem }
+const file = fileWith(pem)
+const identity = { cert: pem, key: privateKey }
 
 test.each([
   [{ KAFKA_SSL: '1' }, true],
@@ -23,9 +23,18 @@ test.each([
   [{ KAFKA_SSL: 'false' }, false],
   [{ KAFKA_SSL: ' Off ' }, false],
   [{ KAFKA_SSL_CA: file }, { ca: pem }],
-  [{ KAFKA_SSL_CERT: file, KAFKA_SSL_KEY: file }, identity],
+  [{ KAFKA_SSL_CERT: file, KAFKA_SSL_KEY: fileWith(privateKey) }, identity],
 ])('reads TLS settings from %j', async (env, ssl) => {
   expect((await connectionSettings({ group: 'g', brokers: 'a' }, env)).client.ssl).toEqual(ssl)
+})
+
+test('a certificate needs its key', async () => {
+  const settings = connectionSettings({ group: 'g', brokers: 'a', 'ssl-cert': file }, {})
+  await expect(settings).rejects.toThrow('--ssl-cert and --ssl-key must be given together')
+})
+
+test.each(['KAFKA_SSL_CA', 'KAFKA_TIMEOUT'])('an invalid %s is named, and not its flag', async name => {
+  await expect(connectionSettings({ group: 'g', brokers: 'a' }, { [name]: 'none' })).rejects.toThrow(`${name}: `)
 })
 
 test.each(['require', '"true"', 'SASL_SSL'])('KAFKA_SSL=%s is rejected instead of turning TLS off', async KAFKA_SSL => {
@@ -121,6 +130,15 @@ test.each([
 })
 
 test.each([
+  ['in UTF-16', () => fileWith(Buffer.from("\ufeffexports.brokers = ['a:1']", 'utf16le')), 'not as UTF-16 or ANSI'],
+  ['in Windows-1252', () => fileWith(Buffer.from("exports.sasl = { password: 'ü' }", 'latin1')), 'not UTF-8 text'],
+  ['that is endless', () => '/dev/zero', 'expected a file'],
+])('a --config %s is refused for that reason', async (_, config, message) => {
+  const result = await run(`inspect --group g --config ${config()}`)
+  expect(result).toMatchObject({ status: 2, stderr: expect.stringContaining(message) })
+})
+
+test.each([
   "exports.brokers = () => { throw new Error('hunter2') }",
   "exports.brokers = () => ['hunter2@a:1']; exports.socketFactory = () => { throw new Error('hunter2') }",
 ])('a function of --config that fails is quoted by no command: %s', async source => {
@@ -137,17 +155,21 @@ describe.each(['check --topic t', 'inspect --format json', 'leave --instance i',
     ['--sasl-password my --hunter2', 'unknown option after --sasl-password'],
     ['--sasl-password -hunter2', 'write --sasl-password=VALUE'],
     ['--sasl-password:hunter2', 'unknown option after --brokers'],
+    ['--password=hunter2', 'unknown option --password\n'],
+    ['--password hunter2', 'unknown option --password\n'],
+    ['--sasl-passwordhunter', 'unknown option after --brokers'],
+    ['--sasl-password my --hunter', 'unknown option after --sasl-password'],
+    ['-phunter', 'unknown option after --brokers'],
     ['-- hunter2', 'unexpected argument'],
     ['--ssl=hunter2', '--ssl: expected no value'],
     ['--brokers sasl://user:hunter2@a:1', '--brokers: expected'],
     ['--brokers hunter2@a:1', '--brokers: expected'],
-    ['--ssl-key=-----BEGIN-hunter2', '--ssl-key: cannot read'],
     ['--config {"password":"hunter2"}', '--config: no such file'],
     ['--sasl-mechanism hunter2 --sasl-username u --sasl-password plain', '--sasl-mechanism: expected'],
   ])('rejects %s without repeating it', async (flags, message) => {
     const result = await run(`${command} --group g --brokers a ${flags}`)
     expect(result).toEqual({ status: 2, stdout: '', stderr: expect.stringContaining(message) })
-    expect(result.stderr).not.toContain('hunter2')
+    expect(result.stderr).not.toContain('hunter')
   })
 })
 

@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs'
 import type { KafkaConfig, SASLOptions } from 'kafkajs'
 import { parseSwitch } from '../support/option-checks'
 import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
 import { isAddress, loadConfig } from './config-file'
-import { errorName } from './error-names'
+import { readCertificates, readPrivateKey } from './pem'
 
 const saslMechanisms = ['plain', 'scram-sha-256', 'scram-sha-512'] as const
 
@@ -40,6 +39,8 @@ export const connectionHelp = `Connection (a flag overrides --config, which over
 `
 
 type Flag = keyof typeof connectionFlags
+const variableOf = (flag: Flag) => `KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`
+
 /**
  * Returns a flag's value. If the flag is absent, returns the value of its environment variable, but only if the
  * `--config` module has no value (`configured`) for the same setting.
@@ -62,10 +63,12 @@ export async function connectionSettings(
   env = process.env,
 ): Promise<ConnectionSettings> {
   if (!values.group) throw new UsageError('--group is missing')
-  const variable = (flag: Flag) => env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined
+  const variable = (flag: Flag) => env[variableOf(flag)] || undefined
   const given: Given = (flag, configured) =>
     values[flag]?.toString() ?? (configured === undefined || configured === null ? variable(flag) : undefined)
-  const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? `${defaultTimeoutMs}`, 1, 9_999_999)
+  const sourceOf = (flag: Flag) => (values[flag] === undefined ? variableOf(flag) : `--${flag}`)
+  const timeout = given('timeout') ?? `${defaultTimeoutMs}`
+  const timeoutMs = integerFlag(sourceOf('timeout'), 'milliseconds', timeout, 1, 9_999_999)
   const file = values.config === undefined ? {} : await loadConfig(String(values.config))
   const sasl = saslOf(given, file.sasl)
   const client = {
@@ -74,7 +77,7 @@ export async function connectionSettings(
     requestTimeout: timeoutMs,
     ...file,
     brokers: brokersOf(given, file.brokers),
-    ssl: sslOf(given, file.ssl),
+    ssl: await sslOf(given, sourceOf, file.ssl),
     ...(sasl && { sasl }),
     // A log level would not silence kafkajs, because the variable KAFKAJS_LOG_LEVEL overrides it.
     logCreator: () => () => {},
@@ -97,7 +100,8 @@ function withPort(broker: string): string {
   return address
 }
 
-function sslOf(given: Given, configured: KafkaConfig['ssl']): NonNullable<KafkaConfig['ssl']> {
+/** @param sourceOf names the flag or the variable that a value has come from. */
+async function sslOf(given: Given, sourceOf: (flag: Flag) => string, configured: KafkaConfig['ssl']) {
   const isOn = parseSwitch(given('ssl', configured))
   // Taking an unknown value for false would send the SASL password in clear text.
   if (isOn === null) throw invalidFlag('KAFKA_SSL', 'true or false')
@@ -107,11 +111,8 @@ function sslOf(given: Given, configured: KafkaConfig['ssl']): NonNullable<KafkaC
     // such as KAFKA_SSL_CA would turn TLS on, although the module takes priority over the environment.
     const path = given(`ssl-${field}`, configured === false ? false : ssl[field])
     if (path === undefined) continue
-    try {
-      ssl[field] = readFileSync(path, 'utf8')
-    } catch (error) {
-      throw new UsageError(`--ssl-${field}: cannot read the file: ${errorName(error)}`)
-    }
+    const name = sourceOf(`ssl-${field}`)
+    ssl[field] = await (field === 'key' ? readPrivateKey(path, name, ssl.passphrase) : readCertificates(path, name))
   }
   if (!ssl.cert !== !ssl.key) throw new UsageError('--ssl-cert and --ssl-key must be given together')
   if (Object.keys(ssl).length > 0) return ssl

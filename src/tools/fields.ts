@@ -4,22 +4,11 @@ import { StickyAssignorError } from '../support/errors'
 /** Returns `value` if it is valid, and throws otherwise. `field` is the value's path, empty for the whole request. */
 export type Reader<T> = (value: unknown, field: string) => T
 
-const fieldError = (field: string, problem: string) =>
+export const fieldError = (field: string, problem: string) =>
   new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', field, `${field}: ${problem}`)
 
 export const invalid = (field: string, expected: string, value: unknown) =>
   fieldError(field || 'request', `expected ${expected}, got ${describe(value)}`)
-
-/** Parses a request. Drops a byte order mark, which some shells and editors write. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text.replace(/^\ufeff/, ''))
-  } catch (error) {
-    // The message of JSON.parse can quote the input, which may be the wrong file, with secrets in it.
-    const [, position] = / JSON at position (\d+)/.exec((error as Error).message) ?? []
-    throw fieldError('request', `expected JSON${position ? ` (syntax error at position ${position})` : ''}`)
-  }
-}
 
 export function checked<T>(expected: string, test: (value: unknown) => value is T): Reader<T> {
   return (value, field) => {
@@ -66,10 +55,23 @@ export function objectOf<T>(expected: string, fields: { [Name in keyof T]: Reade
   }
 }
 
+/** Like `objectOf`, but refuses other fields, so that a misspelt one is not taken for absent. */
+export function exactly<T>(expected: string, fields: { [Name in keyof T]: Reader<T[Name]> }): Reader<T> {
+  const read = objectOf(expected, fields)
+  const names = Object.keys(fields)
+  const letters = (name: string) => name.toLowerCase().replace(/[^a-z]/g, '')
+  return (value, field) => {
+    const unknown = isObject(value) ? Object.keys(value).find(name => !names.includes(name)) : undefined
+    if (unknown === undefined) return read(value, field)
+    const similar = names.find(name => letters(name) === letters(unknown))
+    throw fieldError(fieldOf(field, unknown), `unknown field; use ${similar ?? `one of ${names.join(', ')}`}`)
+  }
+}
+
 /** Builds a field path for an error message: `topics.orders`, or `topics["my topic"]` for an unusual name. */
 export function fieldOf(parent: string, name: string): string {
-  if (parent === '') return name
-  return /^[A-Za-z_]\w*$/.test(name) ? `${parent}.${name}` : `${parent}[${describe(name)}]`
+  if (!/^[A-Za-z_]\w{0,59}$/.test(name)) return `${parent}[${describe(name)}]`
+  return parent === '' ? name : `${parent}.${name}`
 }
 
 export const isObject = (value: unknown): value is Record<string, unknown> =>

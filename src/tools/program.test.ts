@@ -13,7 +13,7 @@ const invalid = (field: string, message: RegExp) => ({
 test.each([
   [`\ufeff${request(2)}\n`, 0, { assignment: { A: { t: [0, 1] } }, moved: 2 }],
   [request(-1), 2, invalid('topics.t', /^topics.t: expected/)],
-  ['PASSWORD=a', 2, invalid('request', /^request: expected JSON$/)],
+  ['PASSWORD=a', 2, invalid('request', /^request: expected JSON in UTF-8[^=]*$/)],
   ['', 2, invalid('request', /^request: expected JSON/)],
 ])('plan responds to %j with one line and exit status %i', async (input, status, response) => {
   const result = await run('plan', input)
@@ -70,20 +70,25 @@ test('plan --jsonl reads a line of 40 MB in small chunks', async () => {
   expect(JSON.parse(stdout).moved).toBe(2)
 }, 60_000)
 
-test.each(['plan', 'plan --jsonl'])('%s fails with exit status 1 on a request too long for a string', async command => {
-  // In object mode the stream passes one string many times, and copies nothing.
-  const stdin = Readable.from(Array(520).fill('x'.repeat(2 ** 20)))
-  const stdout = new PassThrough()
-  expect(await runProgram(command.split(' '), { stdin, stdout, stderr: new PassThrough() })).toBe(1)
-  expect(JSON.parse(stdout.read())).toMatchObject({ error: { code: 'STICKY_ERR_INTERNAL' } })
-})
-
 test.each([
   ['', 'Commands:'],
   ['constructor', 'unknown command'],
   ['--sasl-password=p check', 'unknown command\n'],
-  ['plan --json', 'unknown option'],
-  ['plan request.json', 'unexpected argument'],
+  ['plan --json', 'unknown option --json\n'],
+  ['plan my request.json', 'too many arguments'],
+  [
+    'plan --brokers a:1 --group g',
+    'plan takes no --brokers, as it reads no cluster. For a live group, use: kafkajs-sticky-assignor inspect',
+  ],
+  ['plan --group=g', 'plan takes no --group,'],
+  ['plan --add 2', 'unknown option --add; it belongs to inspect\n'],
+  ['inspect --topic t', 'unknown option --topic; it belongs to check\n'],
+  ['inspect --group g --scale 5', 'unknown option --scale\n'],
+  ['inspect --group g --scale=5', 'unknown option --scale\n'],
+  ['inspect --groupId g', 'unknown option --groupId\n'],
+  ['inspect -g g', 'unknown option -g\n'],
+  ['inspect orders', 'unexpected argument after the command; each value needs its flag\n'],
+  ['inspect --reasons true', 'unexpected argument after --reasons; it takes no value\n'],
   ['check --brokers a', '--topic is missing'],
   ['check --brokers a --topic a,b', '--topic: expected'],
   ['check --brokers a --topic t --group=', '--group is missing'],
@@ -92,14 +97,16 @@ test.each([
   ['inspect --group g --brokers a:65536', '--brokers: expected'],
   ['inspect --group g --brokers kafka://a:1', '--brokers: expected'],
   ['inspect --group g --brokers a --timeout 0', '--timeout: expected'],
-  ['inspect --group g --brokers a --ssl-ca none', '--ssl-ca: cannot read the file: ENOENT'],
-  ['inspect --group g --brokers a --ssl-cert package.json', '--ssl-cert and --ssl-key'],
   ['inspect --group g --brokers a --sasl-username u', 'must be given together'],
   ['lab --group g --brokers a --sasl-mechanism x --sasl-username u --sasl-password p', '--sasl-mechanism: expected'],
   ['inspect --group g --brokers a --sasl-mechanism plain', 'must be given together'],
   ['inspect --add 0', '--add: expected'],
   ['inspect --remove=', '--remove: expected'],
   ['inspect --partitions a=-1', '--partitions: expected'],
+  ['inspect --partitions a=1,b', '--partitions: expected topic=N'],
+  ['inspect --partitions a=1;b=2', '--partitions: expected topic=N'],
+  ['inspect --partitions a=3 --partitions a=5', '--partitions: expected each topic at most once'],
+  ['inspect --add 1=a,2=b', '--add: expected'],
   ['inspect --strategy best', '--strategy: expected'],
   ['inspect --claims x', '--claims: expected'],
   ['inspect --format xml', '--format: expected'],

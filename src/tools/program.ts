@@ -1,6 +1,6 @@
 import { StickyAssignorError } from '../support/errors'
 import { checkCommand as check } from './check'
-import { type Command, CommandError, InputError, type Io, UsageError, write } from './command'
+import { type Command, CommandError, InputError, type Io, UnknownOption, UsageError, write } from './command'
 import { inspectCommand as inspect } from './inspect'
 import { labCommand as lab } from './lab'
 import { leaveCommand as leave } from './leave'
@@ -41,9 +41,15 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
     if (!(error instanceof UsageError)) throw error
     // Show only a command's usage paragraph, because its whole help would scroll the error message out of sight.
     const usage = command ? `${command.help.split('\n\n')[0]}\n\n--help lists all options.\n` : help
-    io.stderr.write(`${error.message}\n\n${usage}`)
+    io.stderr.write(`${error.message}${error instanceof UnknownOption ? whoHas(error.flag) : ''}\n\n${usage}`)
     return 2
   }
+}
+
+/** Names the commands whose help lists `flag`. */
+function whoHas(flag: string): string {
+  const names = [...commands].flatMap(([name, { help }]) => (help.includes(`\n  ${flag} `) ? name : []))
+  return names.length > 0 ? `; it belongs to ${names.join(', ')}` : ''
 }
 
 const codeOf = (error: unknown): string => String((error as NodeJS.ErrnoException | undefined)?.code)

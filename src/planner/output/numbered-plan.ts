@@ -59,8 +59,8 @@ export class NumberedPlan implements Plan {
     return [...found.values()]
   }
 
-  reasons(): string[] {
-    return reasonsFor(this.outcome)
+  reasons(leftBy?: (partition: string) => string | undefined): string[] {
+    return reasonsFor(this.outcome, leftBy)
   }
 
   /** Returns a member's index, and the partitions that `memberOf` maps to the member. An unknown member has none. */

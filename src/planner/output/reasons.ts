@@ -13,7 +13,10 @@ const maxTopicsShown = 3
  * Some moves make sense only together, and are printed as a *chain*. Say A has too many partitions and gives one to B,
  * so that B can give one of another topic to C, which has too few. A chain can also start with an unowned partition.
  */
-export function reasonsFor({ group, claims, racks, owners: plan, evened }: Outcome): string[] {
+export function reasonsFor(
+  { group, claims, racks, owners: plan, evened }: Outcome,
+  leftBy?: (partition: string) => string | undefined,
+): string[] {
   const { owner } = claims
   const moves = [...plan.keys()].filter(p => plan[p] !== owner[p] || isWithheld(claims, p, plan[p]!))
   moves.sort((a, b) => plan[a]! - plan[b]! || a - b)
@@ -27,6 +30,10 @@ export function reasonsFor({ group, claims, racks, owners: plan, evened }: Outco
   const from = (p: number) => (owner[p] === nobody ? '' : `${idOf(owner[p]!)} `)
   const to = (p: number) => `→ ${idOf(plan[p]!)}`
   const name = (p: number) => `${group.topics[topicOf[p]!]}-${p - group.start[topicOf[p]!]!}`
+  const unowned = (p: number, it: string) => {
+    const former = leftBy?.(name(p))
+    return former === undefined ? `nobody owned ${it}` : `${former} owned ${it} and has left`
+  }
 
   const why = (p: number): string => {
     if (plan[p] === owner[p]) return ', still held by another member'
@@ -43,7 +50,7 @@ export function reasonsFor({ group, claims, racks, owners: plan, evened }: Outco
     if (length > maxMovesShown) links.splice(2, 0, `… ${length - 4} more …`)
     const path = `${from(first)}${links.join(' ')}`
     if (isCycle) return `, exchanged: ${path}`
-    const start = owner[first] === nobody ? `nobody owned ${name(first)}` : counts(owner[first]!)
+    const start = owner[first] === nobody ? unowned(first, name(first)) : counts(owner[first]!)
     return `, chain ${path}; ${start}; ${counts(plan[last]!)}`
   }
   const rackReason = (p: number): string => {
@@ -65,7 +72,7 @@ export function reasonsFor({ group, claims, racks, owners: plan, evened }: Outco
   }
   return moves.map(
     p =>
-      `${name(p)}: ${from(p)}${to(p)}${owner[p] === nobody ? ', nobody owned it' : ''}${why(p)}${rackReason(p) || topicReason(p)}`,
+      `${name(p)}: ${from(p)}${to(p)}${owner[p] === nobody ? `, ${unowned(p, 'it')}` : ''}${why(p)}${rackReason(p) || topicReason(p)}`,
   )
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { connectionSettings } from '../connection-flags'
+import { certificate } from '../testing/files'
 import { clusterError } from './failure'
 
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
@@ -37,4 +38,14 @@ test('a TLS key that cannot be used is named as the reason for a failed connecti
   const { message } = clusterError(failed(), { ...settings, client: { ...settings.client, ssl: { key: secret } } })
   expect(message).toMatch(/TLS certificate, key or options cannot be used \(ERR_OSSL_\w+\)$/)
   expect(message).not.toContain(secret)
+})
+
+test.each([
+  ['/etc/kafka/ca.pem', 'ssl.ca of --config has no certificate'],
+  [[Buffer.alloc(0)], 'ssl.ca of --config has no certificate'],
+  [[Buffer.from(certificate)], 'its certificate is not accepted'],
+])('a rejected certificate is blamed on ssl.ca only if that has none: %#', async (ca, message) => {
+  const settings = await connectionSettings({ group: 'g', brokers: 'a:1' }, {})
+  const client = { ...settings.client, ssl: { ca } }
+  expect(clusterError(failed('SELF_SIGNED_CERT_IN_CHAIN'), { ...settings, client }).message).toContain(message)
 })

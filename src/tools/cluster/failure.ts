@@ -4,6 +4,7 @@ import { CommandError } from '../command'
 import { isAddress } from '../config-file'
 import type { ConnectionSettings } from '../connection-flags'
 import { certificateCode, errorName, kafkaErrorOf, kafkaErrorsIn } from '../error-names'
+import { isCertificate } from '../pem'
 
 /** An error of kafkajs or Node, with the optional fields that help to explain it to the user. */
 interface Failure extends Error {
@@ -53,7 +54,11 @@ const reasons: Record<string, string> = {
  * Returns why Node refuses the TLS options, or undefined if it accepts them. The options are tried again here, because
  * kafkajs passes on only the message of Node's error, and not its code.
  */
-function tlsProblem(ssl: KafkaConfig['ssl']): string | undefined {
+function tlsProblem(ssl: KafkaConfig['ssl'], failure: Failure): string | undefined {
+  // Node silently skips a CA that it cannot parse, and then rejects every broker's certificate.
+  const ca = typeof ssl === 'object' && ssl.ca
+  if (ca && certificateCode.test(errorName(failure)) && ![ca].flat().some(isCertificate))
+    return 'ssl.ca of --config has no certificate in PEM format; it takes the content of a file, not its path'
   try {
     if (typeof ssl === 'object') createSecureContext(ssl)
     return undefined
@@ -84,7 +89,7 @@ export function clusterError(thrown: unknown, { client: { ssl, brokers } }: Conn
     // An address from a `brokers` function has not been validated and may contain credentials, so check it first.
     const given = isAddress(broker) ? broker : 'with an invalid address'
     const which = isAdvertised ? `${broker} (from advertised.listeners)` : given
-    const reason = tlsProblem(ssl) ?? connectionReason(failure, ssl !== false)
+    const reason = tlsProblem(ssl, failure) ?? connectionReason(failure, ssl !== false)
     return new CommandError('STICKY_ERR_UNREACHABLE', `broker ${which} cannot be reached: ${reason}`)
   }
   const unknown = `${errorName(failure)} was thrown; its message is left out, as it may hold a secret`

@@ -1,12 +1,14 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { StickyAssignorError } from '../../support/errors'
 import { GroupConnection } from '../cluster/connection'
 import { readGroup } from '../cluster/live-group'
-import { type Command, CommandError, InputError, oneOf, parseFlags, UsageError, write } from '../command'
+import { type Command, CommandError, oneOf, parseFlags, UsageError, write } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { errorName } from '../error-names'
-import { isObject, parseJson } from '../fields'
-import { readRequest } from '../plan/read-request'
+import { isObject } from '../fields'
+import { readInputFile } from '../input'
+import { maxRequestBytes, parseRequest } from '../plan/parse-request'
+import { formatVersion, readRequest } from '../plan/read-request'
 import { printableJson } from '../printable'
 import { strategies } from '../strategies'
 import { type Report, reportOn } from './report'
@@ -22,7 +24,7 @@ balanced. It is read-only.
 Predict a rebalance, without changing the group:
   --add N[=topic,…]         N members join, by default with the most common subscription; repeatable
   --remove MEMBER           the member with this id leaves; a prefix will do if only one id has it; repeatable
-  --partitions topic=N      a topic grows to N partitions, or is deleted if N is 0; repeatable
+  --partitions topic=N,…    a topic grows to N partitions, or is deleted if N is 0; repeatable
   --strategy NAME           one of ${strategies.join(', ')}; default: the
                             group's strategy if it is one of these, otherwise cooperative-sticky
   --claims current|joined   start from the current assignment (default), or from the claims in the last JoinGroup
@@ -95,7 +97,7 @@ async function inspect(flags: Flags): Promise<Report> {
   // Without --strategy, the prediction uses the group's own assignor if the planner has it, or else cooperative-sticky.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
   const members = claims === 'joined' ? joinedMembers(group.members) : currentMembers(group.members)
-  const request = { strategy: planned, topics: group.specs, members, evenTopics }
+  const request = { formatVersion, strategy: planned, topics: group.specs, members, evenTopics }
   if (save !== undefined)
     await writeFile(save, `${JSON.stringify(request)}\n`).catch(error => {
       throw new CommandError('STICKY_ERR_FILE', `--save: cannot write the file: ${errorName(error)}`)
@@ -109,10 +111,7 @@ async function inspect(flags: Flags): Promise<Report> {
 async function replay({ changes, strategy, evenTopics, reasons, ...flags }: Flags, file: string): Promise<Report> {
   for (const other of ['group', 'brokers', 'config', 'save', 'claims'] as const)
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
-  const text = await readFile(file, 'utf8').catch(error => {
-    throw new InputError('STICKY_ERR_FILE', `--replay: cannot read the file: ${errorName(error)}`)
-  })
-  const saved = parseJson(text)
+  const saved = parseRequest(await readInputFile(file, '--replay', maxRequestBytes))
   const overrides = { reasons, ...(strategy && { strategy }), ...(evenTopics !== undefined && { evenTopics }) }
   const request = isObject(saved) ? { ...saved, ...overrides } : saved
   return { group: null, whatIf: whatIf(readRequest(request), changes) }

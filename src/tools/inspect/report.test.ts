@@ -126,7 +126,7 @@ const badUserData = { bytes: { memberMetadata: hex('0000 00000001 0001 74 000000
 test.each<[string, Record<string, FakeMember>, RegExp]>([
   ['an empty group as balanced', {}, /Balance +0 partitions per member, which is optimal/],
   ['shares that the subscriptions force as optimal', { a: u, b: t([0, 1, 2]) }, /1 to 3 .* which is optimal/],
-  ['balance and moves in units', { a: withUnit, b: joins }, /is optimal.*Moves +0 of 2/s],
+  ['balance and moves in units', { a: withUnit, b: joins }, /as even as it can be.*Moves +0 of 2/s],
   ['partitions with two owners', { a: t([0, 1]), b: t([1, 2]) }, /not optimal.*Twice +1: t 1\n/s],
   ['nonexistent and unsubscribed partitions', { a: stray }, /not optimal.*Stray +a has 2: t 7 · u 0/s],
   ['moves into the racks of replicas', { a: t([], { rackId: 'r1' }), b: t([], { rackId: 'r0' }) }, /a .*gets t 1\n/],
@@ -134,6 +134,25 @@ test.each<[string, Record<string, FakeMember>, RegExp]>([
 ])('shows %s', async (_, members, output) => {
   fakeCluster({ t: 3, u: 1, v: 1 }, groupOf(members))
   expect(await textOf('--reasons')).toMatch(output)
+})
+
+test('says that five members are more than four partitions need, and does not call that optimal', async () => {
+  fakeCluster({ t: 4 }, groupOf({ a: t([0]), b: t([1]), c: t([2]), d: t([3]), e: t([]) }))
+  const text = await textOf('')
+  expect(text).toContain('Idle        at least 1 of 5 members: there are more members than partitions of t\n')
+  expect(text).not.toContain('optimal')
+  expect((await inspectJson()).group!.verdict!.surplus).toMatchObject({ idle: 1, members: 5, topics: ['t'] })
+})
+
+test.each<[string, Record<string, FakeMember>, string | undefined]>([
+  ['one topic of several', { a: u, b: { topics: ['u'] }, c: t([0, 1, 2]) }, '1 of 3 members: .* partitions of u'],
+  ['co-partitioned topics', { a: withUnit, b: joins }, '1 of 2 .* u, v, where co-partitioned topics count as one'],
+  ['an uneven group', { a: t([0, 1, 2]), b: t([]), c: t([]), d: t([]) }, '1 of 4 members: .* partitions of t'],
+  ['none if a member could have a partition', { a: t([0, 1, 2]), b: t([]) }, undefined],
+  ['none for a member of a missing topic', { a: t([0, 1, 2]), b: { topics: ['gone'] } }, undefined],
+])('finds a surplus of members: %s', async (_, members, line) => {
+  fakeCluster({ t: 3, u: 1, v: 1 }, groupOf(members))
+  expect(/^Idle .*/m.exec(await textOf(''))?.[0]).toEqual(line && expect.stringMatching(`${line}$`))
 })
 
 test('notes a stock kafkajs group and a malformed assignment, but not an empty one', async () => {

@@ -5,6 +5,7 @@ import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
 import { maxOf, minOf } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
+import { surplusOf } from './surplus'
 import type { WhatIf } from './what-if'
 
 /** The result of the `inspect` command. `--format json` prints it, and text.ts renders it for `--format text`. */
@@ -104,6 +105,8 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
     /** Whether `movesToBest` includes the moves that even out the `unevenTopics`. */
     evensTopics,
     optimum: best.moved === 0 && sizeOf(assignedTwice) === 0 && stray.length === 0,
+    /** Null unless there are more members than partitions, so that even the best assignment leaves some idle. */
+    surplus: best.balance.min === 0 ? surplusOf(request) : null,
     unassigned: withOwners(count => count === 0),
     assignedTwice,
     /** Assigned partitions that do not exist, or belong to a topic that their member does not subscribe to. */

@@ -3,6 +3,7 @@ import { counted, describePartitions } from '../../report/wording'
 import { maxOf } from '../../support/lists'
 import { printable } from '../printable'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
+import type { Surplus } from './surplus'
 import type { WhatIf } from './what-if'
 
 /** Renders the report for a terminal, with control characters in names escaped. */
@@ -78,11 +79,15 @@ function togetherText({ topics, coPartitioned }: Verdict['together'][number], pr
 
 function verdictFields(verdict: Verdict, { members, protocol }: GroupReport) {
   const { balance, best, movesToBest, unevenTopics, evensTopics, optimum, unassigned, assignedTwice, stray } = verdict
+  const noneBetter = verdict.surplus
+    ? 'as even as it can be, but there are more members than partitions'
+    : `optimal: no other assignment ${unevenTopics.length > 0 ? 'has more even totals' : 'is more even'}`
   const judgement = optimum
-    ? `optimal: no other assignment ${unevenTopics.length > 0 ? 'has more even totals' : 'is more even'}`
+    ? noneBetter
     : `not optimal: ${counted(movesToBest, 'move')} would give ${range(best)}${evensTopics ? ' and even topics' : ''}`
   return {
     Balance: `${range(balance)} per member, which is ${judgement}`,
+    Idle: surplusText(verdict.surplus),
     Uneven: unevenTopics.map(shares => `topic ${shares.topic}: ${range(shares)} per member`),
     Unassigned: countAndList(unassigned),
     Twice: sizeOf(assignedTwice) > 0 && countAndList(assignedTwice),
@@ -95,7 +100,14 @@ function verdictFields(verdict: Verdict, { members, protocol }: GroupReport) {
   }
 }
 
-function whatIfLines({ changes, answer, members }: WhatIf): string[] {
+function surplusText(surplus: Surplus | null): string | null {
+  if (!surplus) return null
+  const { idle, members, topics, coPartitioned } = surplus
+  const where = `${topics.join(', ')}${coPartitioned ? ', where co-partitioned topics count as one' : ''}`
+  return `at least ${idle} of ${counted(members, 'member')}: there are more members than partitions of ${where}`
+}
+
+function whatIfLines({ changes, answer, surplus, members }: WhatIf): string[] {
   const { strategy, kept, moved, minimumMoves, balance, withheld, rejectedClaims } = answer
   const waiting = Object.values(withheld).reduce((sum, each) => sum + sizeOf(each), 0)
   const deferred = answer.handOver?.deferred ?? 0
@@ -110,6 +122,7 @@ function whatIfLines({ changes, answer, members }: WhatIf): string[] {
     ...fields({
       Moves: `${moves}; the minimum for the best balance is ${minimumMoves}; ${kept - deferred} stay`,
       Balance: `${range(balance)} per member`,
+      Idle: surplusText(surplus),
       'Hand-over': deferred > 0 && `${deferred} of the moves wait until the next owner is ready`,
       Rejected: rejectedClaims.map(
         ({ memberId, topic, reason, count }) => `${counted(count, 'claim')} of ${memberId} on ${topic}: ${reason}`,

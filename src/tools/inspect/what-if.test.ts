@@ -25,9 +25,13 @@ function replay(flags: string, saved: object = request) {
 
 test.each([
   ['--remove api-', /api +2 → 4 +gets t 2-3\n/],
-  ['--remove api --reasons', /^What if api leaves\?.*\n {2}t-1: /s],
+  ['--remove api --reasons', /^What if api leaves\?.*\n {2}t-1: → api-2\S+, api owned it and has left\n/s],
+  ['--remove api --partitions t=5 --reasons', /t-1: .*has left\n {2}t-4: .*, nobody owned it\n/],
+  ['--partitions t=6,u=2', /t grows from 4 to 6 partitions, topic u grows from 1 to 2.*3 of 8/s],
+  ['--add 4', /\nIdle +at least 2 of 7 members: there are more members than partitions of t\n/],
   ['--add 2', /2 members join and read t\?.*new-2 +0 → 1.*new-3 +0 → 1/s],
   ['--partitions t=6 --partitions u=2', /t grows from 4 to 6 partitions, topic u grows from 1 to 2.*3 of 8/s],
+  ['--partitions tt=6', /topic tt appears with 6 partitions \(no member reads it\)/],
   ['--partitions t=4', /topic t keeps its 4 partitions.*0 of 5/s],
   ['--partitions t=0', /topic t is deleted.*Missing +topic t/s],
   ['--partitions __proto__=2 --add 1=__proto__ --add 1', /new-2 +0 → 2 +gets __proto__ 0-1\n +new-3/],
@@ -57,6 +61,27 @@ test.each([
   await inspect(`--claims ${claims} --add 1=u --save ${file}`)
   const topics = { t: [['r0'], ['r1']], u: [['r0']] }
   expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({ topics, members: [saved] })
+})
+
+test('a chain of moves names the member that has left', async () => {
+  const members = [
+    { memberId: 'a', topics: ['t', 'u'], owned: { u: [0] } },
+    { memberId: 'b', topics: ['u'] },
+    { memberId: 'gone', topics: ['t'], released: { t: [0] } },
+  ]
+  const { stdout } = await replay('--remove gone --reasons', { ...request, topics: { t: 1, u: 1 }, members })
+  expect(stdout).toContain('u-0: a → b, chain (t-0) → a (u-0) → b; gone owned t-0 and has left;')
+})
+
+test('--partitions cannot pass the limit of a request', async () => {
+  const stderr = expect.stringContaining('at most 10000000 partitions in all')
+  expect(await replay('--partitions t=9999999,u=2')).toMatchObject({ status: 2, stderr })
+})
+
+test('members that only the strategy leaves idle are no surplus', async () => {
+  const members = ['a', 'b'].map(memberId => ({ memberId, topics: ['t', 'u'] }))
+  const { stdout } = await replay('--strategy range', { ...request, topics: { t: 1, u: 1 }, members })
+  expect(stdout).toContain('Balance     0 to 2 partitions per member\n\n')
 })
 
 test('--add needs topics if the group is empty', async () => {

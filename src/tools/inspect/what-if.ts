@@ -1,29 +1,38 @@
 import { listsOf } from '../../planner/input/claims'
-import { partitionsByTopic, subtract } from '../../planner/partition-lists'
+import { namesOf, partitionsByTopic, subtract } from '../../planner/partition-lists'
 import type { ClaimedPartitions, PlanMember } from '../../planner/types'
 import { canonicalPartitions, canonicalTopics } from '../../protocol/canonical'
 import { counted } from '../../report/wording'
 import { groupBy } from '../../support/lists'
 import type { LiveMember } from '../cluster/live-group'
-import { InputError, matchFlag } from '../command'
+import { InputError, invalidFlag, matchFlag } from '../command'
 import { type PlanAnswer, responseTo } from '../plan/plan-request'
-import type { DryRunRequest } from '../plan/read-request'
+import { checkPartitionCount, type DryRunRequest } from '../plan/read-request'
+import { surplusOf } from './surplus'
 
 /** Reads hypothetical changes to a group from their flags. */
 export const changesOf = (flags: Record<'add' | 'remove' | 'partitions', string[]>) => ({
   add: flags.add.map(text => {
-    const [, count, topics] = matchFlag('--add', 'N or N=topic,…', /^([1-9]\d{0,4})(?:=(.+))?$/, text)
-    return { count: Number(count), topics: topics?.split(',') }
+    const [, count, topics] = matchFlag('--add', 'N or N=topic,…', /^([1-9]\d{0,4})(?:=([^=]+))?$/, text)
+    return { count: Number(count), topics: topics === undefined ? undefined : itemsOf(topics) }
   }),
   // An empty `--remove`, as from an unset shell variable, would be a prefix of every member id.
   remove: flags.remove.map(text => matchFlag('--remove', 'a member id or its prefix', /.+/s, text)[0]),
-  partitions: new Map(
-    flags.partitions.map(text => {
-      const [, topic, count] = matchFlag('--partitions', 'topic=N', /^(.+)=(\d{1,7})$/, text)
-      return [topic!, Number(count)]
-    }),
-  ),
+  partitions: partitionCounts(flags.partitions.flatMap(itemsOf)),
 })
+
+/** Spaces separate items too: no topic name has one, and PowerShell can turn the commas of `a=1,b=2` into spaces. */
+const itemsOf = (list: string) => list.trim().split(/[\s,]+/)
+
+function partitionCounts(items: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>()
+  for (const item of items) {
+    const [, topic = '', count] = matchFlag('--partitions', 'topic=N,…', /^([^=]+)=(\d{1,7})$/, item)
+    if (counts.has(topic)) throw invalidFlag('--partitions', 'each topic at most once')
+    counts.set(topic, Number(count))
+  }
+  return counts
+}
 
 /** The prediction of `inspect`: the plan after hypothetical changes, and what each member would gain or give up. */
 export type WhatIf = ReturnType<typeof whatIf>
@@ -36,12 +45,17 @@ const impossible = (message: string) => new InputError('STICKY_ERR_IMPOSSIBLE_CH
 export function whatIf(request: DryRunRequest, { add, remove, partitions }: ReturnType<typeof changesOf>) {
   const changes: string[] = []
   const members = [...request.members]
+  const formerOwners = new Map<string, string>()
   for (const wanted of remove) {
     const [leaver] = members.splice(members.indexOf(findMember(members, wanted)), 1)
-    changes.push(`${leaver!.memberId} leaves`)
+    const { memberId, owned, released } = leaver!
+    changes.push(`${memberId} leaves`)
+    for (const name of namesOf(merged(owned, released))) formerOwners.set(name, memberId)
   }
   const topics = new Map(Object.entries(request.topics))
-  for (const [topic, count] of partitions) changes.push(resize(topics, topic, count))
+  const read = new Set([...request.members, ...add].flatMap(each => each.topics ?? []))
+  for (const [topic, count] of partitions)
+    changes.push(`${resize(topics, topic, count)}${read.has(topic) ? '' : ' (no member reads it)'}`)
   const taken = new Set(request.members.map(({ memberId }) => memberId))
   const ids = newIds(taken)
   for (const { count, topics: given } of add) {
@@ -53,8 +67,15 @@ export function whatIf(request: DryRunRequest, { add, remove, partitions }: Retu
       `${count} ${count === 1 ? 'member joins and reads' : 'members join and read'} ${subscribed.join(', ')}`,
     )
   }
-  const answer = responseTo({ ...request, topics: Object.fromEntries(topics), members })
-  return { changes, answer, members: members.map(member => moveOf(member, !taken.has(member.memberId), answer)) }
+  const changed = { ...request, topics: Object.fromEntries(topics), members }
+  checkPartitionCount(changed.topics)
+  const answer = responseTo(changed, name => formerOwners.get(name))
+  return {
+    changes,
+    answer,
+    surplus: answer.balance.min === 0 ? surplusOf(changed) : null,
+    members: members.map(member => moveOf(member, !taken.has(member.memberId), answer)),
+  }
 }
 
 function* newIds(taken: ReadonlySet<string>): Generator<string, never> {

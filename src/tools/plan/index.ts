@@ -1,12 +1,16 @@
 import { describeError, StickyAssignorError } from '../../support/errors'
-import { type Command, type Io, parseFlags, write } from '../command'
+import { type Command, type Io, parseArguments, UnknownOption, UsageError, write } from '../command'
+import { connectionFlags } from '../connection-flags'
+import { chunksOfFile, type Input, mebibyte, readInputs, tooLong } from '../input'
 import { printableJson } from '../printable'
-import { planFromJson } from './plan-request'
+import { maxDepth, maxRequestBytes, parseRequest } from './parse-request'
+import { responseTo } from './plan-request'
+import { readRequest } from './read-request'
 
-const help = `Usage: kafkajs-sticky-assignor plan [--jsonl] < request.json
+const help = `Usage: kafkajs-sticky-assignor plan [--jsonl] [FILE]
 
-Reads a JSON request on standard input and prints the plan as JSON: the assignment, the number of moved partitions, and
-the fewest moves that reach the best balance. It needs no broker.
+Reads a JSON request from FILE, or else from standard input, and prints the plan as JSON: the assignment, the number of
+moved partitions, and the fewest moves that reach the best balance. It needs no broker. For a live group, use inspect.
 
 Options:
   --jsonl    read one request per line and print each response at once, until the input ends
@@ -27,48 +31,48 @@ A request:
   evenTopics     false: the sticky strategies balance only the members' totals, not each topic
   reasons        true: explain each moved partition
 
+Any other field is an error. A request is UTF-8 text of at most ${maxRequestBytes / mebibyte} MiB, nested at most ${maxDepth} levels deep.
+
 A request that fails gets {"error":{"code","field","message"}}. The exit status is then 2 if the request was invalid,
 and 1 after an internal error. --jsonl goes on with the next line, and exits with the status of the first failure.
 `
 
 export const planCommand: Command = {
-  summary: 'plan a group from a JSON request on standard input',
+  summary: 'plan a group from a JSON request',
   help,
   async run(args, { stdin, stdout }) {
-    const values = parseFlags(args, { jsonl: { type: 'boolean', default: false } })
+    const { jsonl, file } = readArguments(args)
     let status = 0
-    for await (const parts of requestsOf(stdin, values.jsonl)) {
-      if (values.jsonl && !parts.some(part => part.trim())) continue
-      const outcome = await respond(parts, stdout)
+    for await (const input of readInputs(file === '-' ? stdin : chunksOfFile(file), maxRequestBytes, jsonl)) {
+      if (jsonl && input !== tooLong && input.every(byte => blanks.includes(byte))) continue
+      const outcome = await respond(input, stdout)
       status ||= outcome
     }
     return status
   },
 }
 
-/**
- * Yields each request: one per line if `byLine` is set, and otherwise the whole input. A request comes as a list of
- * chunks, because it may be too long for one string. Only line feeds end a line. node:readline would also split at
- * carriage returns, which JSON allows inside a request.
- */
-async function* requestsOf(input: Io['stdin'], byLine: boolean): AsyncGenerator<string[]> {
-  const parts: string[] = []
-  for await (const chunk of input.setEncoding('utf8'))
-    for (const [i, part] of (byLine ? String(chunk).split('\n') : [String(chunk)]).entries()) {
-      if (i > 0) yield parts.splice(0)
-      parts.push(part)
-    }
-  yield parts
+const blanks = [...Buffer.from('\ufeff \t\r')]
+
+function readArguments(args: string[]) {
+  try {
+    const { values, positionals } = parseArguments(args, { jsonl: { type: 'boolean', default: false } }, 1)
+    return { jsonl: values.jsonl, file: positionals[0] ?? '-' }
+  } catch (error) {
+    if (!(error instanceof UnknownOption && Object.hasOwn(connectionFlags, error.flag.slice(2)))) throw error
+    const instead = 'kafkajs-sticky-assignor inspect --brokers host:port,… --group ID --reasons'
+    throw new UsageError(`plan takes no ${error.flag}, as it reads no cluster. For a live group, use: ${instead}`)
+  }
 }
 
 /** Prints the response to one request as a line of JSON, and returns the exit status. */
-async function respond(parts: string[], stdout: Io['stdout']): Promise<number> {
+async function respond(input: Input, stdout: Io['stdout']): Promise<number> {
   let response: string
   try {
-    response = printableJson(planFromJson(parts.join('')), 0)
+    response = printableJson(responseTo(readRequest(parseRequest(input))), 0)
   } catch (error) {
     // Every error is printed as a response, so that `--jsonl` continues with the next line. That includes unexpected
-    // errors, from a bug in the planner or a request that is too large.
+    // errors, such as from a bug in the planner.
     const internal = { code: 'STICKY_ERR_INTERNAL', field: undefined, message: describeError(error) }
     const { code, field, message } = error instanceof StickyAssignorError ? error : internal
     await write(stdout, `${printableJson({ error: { code, field, message } }, 0)}\n`)

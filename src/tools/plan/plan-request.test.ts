@@ -108,13 +108,36 @@ test.each<[string, unknown[]]>([
   ['members[0].owned.t', [withMember({ owned: { t: 0 } })]],
   ['members[0].owned[0].topic', [withMember({ owned: [{ partitions: [] }] })]],
   ['members[0].released[0].partitions', [withMember({ released: [{ topic: 't' }] })]],
+  ['members[0].Owned', [withMember({ Owned: { t: [0] } })]],
+  ['members[0].rack', [withMember({ rack: 'r1' })]],
+  ['members[0].owned[0].partition', [withMember({ owned: [{ topic: 't', partition: 0, partitions: [] }] })]],
+  ['members[0].leaving', [withMember({ topics: undefined, metadata: 'AAAA', leaving: true })]],
+  ['copartitioned', [request({ copartitioned: [] })]],
+  ['["even-topics"]', [request({ 'even-topics': false })]],
+  ['formatVersion', [0, '1', 2].map(formatVersion => request({ formatVersion }))],
   ['members[0].generation', [withMember({ generation: '7' })]],
   ['members[0].instanceId', [withMember({ instanceId: 1 })]],
   ['members[0].rackId', [withMember({ rackId: [] })]],
-  ['members[0].metadata', ['AAM=!', 5].map(metadata => withMember({ topics: undefined, metadata }))],
+  [
+    'members[0].metadata',
+    ['AAM=!', 'AAAAA', 'AA=', 'AAAA==', 5].map(metadata => withMember({ topics: undefined, metadata })),
+  ],
 ])('the error names the invalid field %s', (field, requests) => {
   for (const invalid of requests)
     expect(() => planFromJson(invalid)).toThrow(expect.objectContaining({ code: 'STICKY_ERR_INVALID_REQUEST', field }))
+})
+
+test.each([
+  [{ Owned: {} }, 'members[0].Owned: unknown field; use owned'],
+  [{ rack_id: 'r' }, 'members[0].rack_id: unknown field; use rackId'],
+  [{ assigned: {} }, 'members[0].assigned: unknown field; use one of memberId, metadata, '],
+])('the error for %j says what would be right', (field, message) => {
+  expect(() => planFromJson(withMember(field))).toThrow(message)
+})
+
+test('metadata may have many megabytes', () => {
+  const member = sending(encodeSubscription({ topics, userData: new Uint8Array(20_000_000) }))
+  expect(plan('range', 1, member).assignment).toEqual({ A: { t: [0] } })
 })
 
 test('evenTopics decides whether the sticky strategies move partitions of uneven topics', () => {

@@ -1,8 +1,8 @@
 import { partitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import type { PartitionList } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
-import { parseJson } from '../fields'
 import { fewestMoves, planAny } from '../strategies'
+import { parseRequest } from './parse-request'
 import { type DryRunRequest, readRequest } from './read-request'
 
 export type PlanAnswer = ReturnType<typeof responseTo>
@@ -12,9 +12,10 @@ export type PlanAnswer = ReturnType<typeof responseTo>
  * the response.
  */
 export const planFromJson = (request: unknown): PlanAnswer =>
-  responseTo(readRequest(typeof request === 'string' ? parseJson(request) : request))
+  responseTo(readRequest(typeof request === 'string' ? parseRequest(Buffer.from(request)) : request))
 
-export function responseTo(request: DryRunRequest) {
+/** @param leftBy see `Plan.reasons` */
+export function responseTo(request: DryRunRequest, leftBy?: (partition: string) => string | undefined) {
   const start = performance.now()
   const plan = planAny(request)
   const planMs = Math.round((performance.now() - start) * 1000) / 1000
@@ -37,7 +38,7 @@ export function responseTo(request: DryRunRequest) {
     metadataProblems: request.members.flatMap(({ memberId, metadataProblem: message }) =>
       message ? { memberId, message } : [],
     ),
-    ...(request.reasons && { reasons: plan.reasons() }),
+    ...(request.reasons && { reasons: plan.reasons(leftBy) }),
     planMs,
   }
 }
