@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { type FakeMember, fakeCluster, groupOf, inspectJson } from '../../src/tools/testing/fake-broker'
 import { changeBetween, isBetweenRounds } from './changes'
+import { type History, observe } from './history'
 
 type Members = Record<string, FakeMember>
 
@@ -38,4 +39,30 @@ test.each<[string | undefined, number | undefined, Members, Members]>([
 test('a cooperative rebalance is not over while a partition is unassigned', async () => {
   expect(isBetweenRounds(await snapshot({ ...two, b: has([2]), c: has([]) }))).toBe(true)
   expect(isBetweenRounds(await snapshot(two))).toBe(false)
+})
+
+async function historyOf(...groups: Members[]): Promise<History> {
+  let history: History | undefined
+  for (const members of groups) history = observe(history, await snapshot(members))
+  return history!
+}
+const others = { c: has([0, 1]), d: has([2, 3]) }
+const revoked = { a: two.a, b: has([2]), c: has([]) }
+
+test.each<[string, Members[], number, string]>([
+  ['all stop, and two start', [two, {}, others], 4, 't-3: b → d, b has left'],
+  ['the page opens on an empty group', [{}, others], 0, 't-3: → d, its first owner'],
+  ['two rounds', [two, revoked, { ...revoked, c: has([3]) }], 1, 't-3: b → c, the leader has rebalanced, as c joined'],
+  ['a second round that never comes', [two, { a: has([0, 1, 3]) }], 1, 't-3: b → a, b has left'],
+  ['a hand-over', [two, { a: two.a, c: has([2, 3], v2) }], 2, 't-3: b → c, b has handed over'],
+  ['another subscription', [two, { a: has([0, 1, 2, 3]), b: {} }], 2, 't-3: b → a, b no longer subscribes to t'],
+])('the total counts the partitions that are drawn as moved: %s', async (_, groups, total, reason) => {
+  const { moved, changes } = await historyOf(...groups)
+  expect([moved, changes[0]!.movedFrom.size]).toEqual([total, total])
+  expect(changes[0]!.reasons.get('t-3')).toContain(reason)
+})
+
+test('both rounds of a rebalance are one change', async () => {
+  const { changes } = await historyOf(two, revoked, revoked, { ...revoked, c: has([3]) })
+  expect(changes.map(({ text }) => text)).toEqual(['c joined: 1 of 4 partitions moved.'])
 })

@@ -3,24 +3,38 @@
 import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
 import type { Snapshot } from '../../src/tools/lab/poller'
-import { enumerate } from './scenario'
-import type { Owners } from './simulate'
-import { type Member, nameOf, ownersOf } from './snapshot'
+import { enumerate, partitionsOf } from './scenario'
+import { type Member, nameOf, ownersOf, topicsOf } from './snapshot'
+
+/** The member that had each partition last, even if the partition has had no owner since. */
+type LastOwners = ReadonlyMap<string, { readonly id: string; readonly name: string }>
 
 export interface Change {
+  /** The Unix time in milliseconds at which the change was seen. */
+  readonly at: number
   readonly text: string
-  /** The partitions that went from one member to another. One that moved repeatedly in between counts once. */
+  /**
+   * The partitions that went to another member than their last owner. One that moved repeatedly in between counts once.
+   * As in the leader's log, a partition's first assignment is not a move.
+   */
   readonly moved: number
-  /** The earlier owners, where a member that has restarted has its new id. */
-  readonly ownersBefore: Owners
+  /** The earlier owners of the partitions that moved. */
+  readonly movedFrom: ReadonlyMap<string, string>
+  /** A line for each partition that moved, or got its first owner. */
+  readonly reasons: ReadonlyMap<string, string>
+  readonly lastOwners: LastOwners
 }
 
 /** Whether moving partitions are revoked and not yet assigned, so that it is too early to tell what has changed. */
 export const isBetweenRounds = ({ protocol, verdict }: Snapshot): boolean =>
   protocol === 'cooperative-sticky' && namesOf(verdict?.unassigned ?? {}).length > 0
 
-/** Returns undefined if both snapshots have the same members, with the same partitions. */
-export function changeBetween(before: Snapshot, after: Snapshot): Change | undefined {
+/**
+ * Returns undefined if both snapshots have the same members, with the same partitions.
+ *
+ * @param earlier the `lastOwners` of the change that led to `before`
+ */
+export function changeBetween(before: Snapshot, after: Snapshot, earlier: LastOwners = new Map()): Change | undefined {
   const [gone, arrived] = [onlyIn(before, after), onlyIn(after, before)]
   const owners = ownersOf(after)
   const successors = new Map(
@@ -33,7 +47,6 @@ export function changeBetween(before: Snapshot, after: Snapshot): Change | undef
     gone.filter(old => !successors.has(old)),
     arrived,
   )
-  const ownersBefore = new Map([...ownersOf(before)].map(([name, id]) => [name, restarts.get(id) ?? id]))
 
   const restarted = arrived.filter(({ memberId }) => [...restarts.values()].includes(memberId))
   const joined = arrived.filter(member => !restarted.includes(member) && ![...successors.values()].includes(member))
@@ -53,8 +66,28 @@ export function changeBetween(before: Snapshot, after: Snapshot): Change | undef
     ...phrase(left, before, 'left'),
   ]
 
-  const assigned = [...owners.keys()].filter(name => !ownersBefore.has(name)).length
-  const moved = [...owners].filter(([name, id]) => (ownersBefore.get(name) ?? id) !== id).length
+  const cause = causes.join(', ')
+  const [had, has] = [new Map([...earlier, ...namedOwnersOf(before)]), namedOwnersOf(after)]
+  const movedFrom = new Map<string, string>()
+  const reasons = new Map<string, string>()
+  for (const { topic, name } of partitionsOf(topicsOf(after))) {
+    const [from, to] = [had.get(name), has.get(name)]
+    if (!to) continue
+    if (!from) reasons.set(name, `${name}: → ${to.name}, its first owner that this page has seen, which is no move`)
+    if (!from || (restarts.get(from.id) ?? from.id) === to.id) continue
+    const old = findIn(before, from.id)
+    const stayed = findIn(after, restarts.get(from.id) ?? from.id)
+    let why = cause ? `the leader has rebalanced, as ${cause}` : 'the leader has rebalanced'
+    if (old && successors.has(old)) why = `${from.name} has handed over`
+    else if (!stayed) why = `${from.name} has left`
+    else if (!stayed.subscription.topics.includes(topic)) why = `${from.name} no longer subscribes to ${topic}`
+    movedFrom.set(name, from.id)
+    reasons.set(name, `${name}: ${from.name} → ${to.name}, ${why}`)
+  }
+
+  const ownersBefore = ownersOf(before)
+  const moved = movedFrom.size
+  const assigned = [...owners.keys()].filter(name => !ownersBefore.has(name) && !movedFrom.has(name)).length
   const dropped = [...ownersBefore.keys()].filter(name => !owners.has(name)).length
   if (causes.length + assigned + moved + dropped === 0) return undefined
   const effects = [
@@ -62,9 +95,17 @@ export function changeBetween(before: Snapshot, after: Snapshot): Change | undef
     assigned > 0 && `${counted(assigned, 'partition')} got an owner`,
     dropped > 0 && `${counted(dropped, 'partition')} became unassigned`,
   ]
-  const text = `${causes.join(', ') || 'Rebalance'}: ${effects.filter(Boolean).join(', ') || 'no partition moved'}.`
-  return { text, moved, ownersBefore }
+  const text = `${cause || 'Rebalance'}: ${effects.filter(Boolean).join(', ') || 'no partition moved'}.`
+  return { at: after.at, text, moved, movedFrom, reasons, lastOwners: new Map([...had, ...has]) }
 }
+
+const namedOwnersOf = (snapshot: Snapshot): LastOwners =>
+  new Map(
+    snapshot.members.flatMap(member => {
+      const owner = { id: member.memberId, name: nameOf(member, snapshot) }
+      return namesOf(member.assigned).map(partition => [partition, owner])
+    }),
+  )
 
 const findIn = ({ members }: Snapshot, id: string | undefined) => members.find(({ memberId }) => memberId === id)
 const onlyIn = ({ members }: Snapshot, other: Snapshot) => members.filter(({ memberId }) => !findIn(other, memberId))

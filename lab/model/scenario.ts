@@ -77,6 +77,18 @@ function apply({ topics, consumers }: Service, action: Action): Service {
   return { topics, consumers: consumers.toSpliced(index, 1) }
 }
 
+/** Reads topics such as `orders=12 audit=3`, between spaces or commas. Throws a message for the user if it cannot. */
+export function parseTopics(text: string): Topic[] {
+  const topics: Topic[] = []
+  for (const word of text.match(/[^\s,]+/g) ?? [text]) {
+    const [, topic, count] = /^([^=]+)=([1-9]\d*)$/.exec(word) ?? []
+    if (!topic) throw new Error(`"${word}" is not a name with a partition count, such as orders=12`)
+    if (topics.some(other => other.topic === topic)) throw new Error(`topic "${topic}" is given twice`)
+    topics.push({ topic, partitions: Number(count) })
+  }
+  return topics
+}
+
 /** Names a pod. Assignments depend on the order of the ids, so these start arbitrarily, as real ones do. */
 export function podId(index: number, version: number): string {
   // This polynomial permutes the numbers below 4096, so no two pods of a version get the same id.

@@ -6,6 +6,8 @@ export interface Setup {
   readonly strategy: ToolStrategy
   readonly subtitle: string
   readonly rule: string
+  /** Why the strategy moves a partition that could have stayed. Undefined if the planner explains each such move. */
+  readonly reason?: string
   /** Whether stopping consumers call `handOver()`, and new ones wait for them and warm up. */
   readonly handsOver?: boolean
 }
@@ -23,8 +25,11 @@ const rules = {
 const setup = (name: ToolStrategy, subtitle: string) => ({ name, strategy: name, subtitle, rule: rules[name] })
 
 export const setups: readonly Setup[] = [
-  setup('roundrobin', 'kafkajs’ default'),
-  setup('range', 'Java’s default'),
+  {
+    ...setup('roundrobin', 'kafkajs’ default'),
+    reason: 'roundrobin deals all partitions out anew, whoever owned them',
+  },
+  { ...setup('range', 'Java’s default'), reason: 'range splits the topic anew, whoever owned its partitions' },
   setup('kafka-sticky', 'Java’s, modelled'),
   setup('sticky', 'this package, eager'),
   setup('cooperative-sticky', 'this package'),

@@ -40,10 +40,15 @@ export interface Outcome extends Picture {
   readonly stopped: number
 }
 
+/** How a strategy gets by with fewer moves than `least`: what it has not achieved at the end of a change. */
+export type Shortfall = 'unfinished' | 'uneven' | 'racks'
+
 export interface Run {
   readonly setup: Setup
   /** The start (index 0) and each step. Empty if there is a `refusal`. */
   readonly outcomes: readonly Outcome[]
+  /** Set if a change ends with fewer moves than its `least`. */
+  readonly shortfall?: Shortfall | undefined
   /** Why the strategy has no answer for this scenario. */
   readonly refusal?: string
 }
@@ -68,7 +73,8 @@ function runOf(setup: Setup, scenario: Scenario): Run {
       const deploy = to === undefined ? undefined : { to, leaving: [...last.leaving, ...stoppedBy(step, services[i]!)] }
       outcomes.push({ ...rebalance(setup, services[i + 1]!, last.owners, deploy), least })
     }
-    return { setup, outcomes }
+    const changes = [...new Set(ends)].map(end => outcomes.slice(ends.indexOf(end) + 1, end + 2))
+    return { setup, outcomes, shortfall: changes.map(shortfallOf).find(Boolean) }
   } catch (error) {
     if (!(error instanceof StickyAssignorError)) throw error
     return { setup, outcomes: [], refusal: error.message }
@@ -78,6 +84,17 @@ function runOf(setup: Setup, scenario: Scenario): Run {
 function leastMoves(setup: Setup, service: Service, owners: Owners): number {
   const { request, plan } = planRound(setup, service, owners)
   return fewestMoves(request, plan)
+}
+
+function shortfallOf(change: readonly Outcome[]): Shortfall | undefined {
+  const { moved, least } = totalOf(change)
+  if (moved >= least) return undefined
+  const last = change.at(-1)!
+  const { request, plan } = last.rounds.at(-1)!
+  if (plan.report.handOver) return 'unfinished'
+  const best = planAny({ ...request, strategy: 'sticky' })
+  const bestCounts = best.memberIds.map(id => namesOf(best.assignment(id)).length)
+  return String(countsOf(last).sort()) === String(bestCounts.sort()) ? 'racks' : 'uneven'
 }
 
 function begin(setup: Setup, service: Service): Outcome {

@@ -1,7 +1,7 @@
 /** Draws a board for each strategy: a card showing which consumer has which partitions, and which ones just moved. */
 
-import type { Setup } from '../model/setups'
-import { countsOf, type Outcome, shareOf } from '../model/simulate'
+import { reasonsOf } from '../model/reasons'
+import { countsOf, type Outcome, type Run, shareOf } from '../model/simulate'
 import { CopyButton, Switch } from './controls'
 import { Rows } from './rows'
 import { runs, service, showRound, state, update } from './state'
@@ -12,32 +12,33 @@ const BESIDE_NAME = 4
 const WITH_NUMBERS = 8
 
 export function Boards() {
-  const boards = runs.flatMap(({ setup, outcomes }) =>
-    outcomes[state.step] ? { setup, outcome: outcomes[state.step]! } : [],
-  )
+  const boards = runs.filter(({ refusal }) => !refusal)
+  const outcomes = boards.map(run => run.outcomes[state.step]!)
   const front = Math.min(state.frontBoard ?? boards.length, boards.length - 1)
   // All boards share one CSS grid, so that a consumer's row is at the same height on every board. The grid has a row
   // for each consumer, and one more for unassigned partitions.
-  const rows = Math.max(...boards.map(({ outcome }) => (outcome.rounds[0] ?? outcome).members.length)) + 1
-  const most = Math.max(0, ...runs.flatMap(({ outcomes }) => outcomes.flatMap(countsOf)))
+  const rows = Math.max(...outcomes.map(outcome => (outcome.rounds[0] ?? outcome).members.length)) + 1
+  const most = Math.max(0, ...runs.flatMap(run => run.outcomes.flatMap(countsOf)))
   const size = most <= BESIDE_NAME ? 'compact' : most > WITH_NUMBERS ? 'dense' : ''
   const names = boards.map(({ setup }) => setup.name)
   return (
     <section aria-label="Boards">
       <Switch name="Strategy" options={names} value={front} onChange={frontBoard => update({ frontBoard })} />
       <div class={`boards ${size}`} style={`--rows:${rows}`}>
-        {boards.map((board, i) => (
-          <Board key={board.setup.name} {...board} isFront={i === front} />
+        {boards.map((run, i) => (
+          <Board key={run.setup.name} run={run} isFront={i === front} />
         ))}
       </div>
     </section>
   )
 }
 
-function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; isFront: boolean }) {
+function Board({ run, isFront }: { run: Run; isFront: boolean }) {
+  const { setup } = run
+  const outcome = run.outcomes[state.step]!
   const round = outcome.rounds.at(state.showsFirstRound ? 0 : -1)
   const picture = (state.showsFirstRound && round) || outcome
-  const reasons = setup.strategy.endsWith('sticky') ? outcome.rounds.flatMap(({ plan }) => plan.reasons()) : []
+  const reasons = reasonsOf(state.scenario, run, state.step)
   const rows = picture.members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
     const [owned, coming] = [shareOf(id, picture.owners), shareOf(id, picture.coming)]
     const ifComing = setup.handsOver ? 'warms up' : 'waits'
@@ -64,7 +65,7 @@ function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; is
         <details>
           <summary>Why</summary>
           <p>{setup.rule}</p>
-          {reasons.length > 0 && <pre>{reasons.join('\n\n')}</pre>}
+          {reasons.size > 0 && <pre>{[...reasons.values()].join('\n\n')}</pre>}
         </details>
         <CopyButton label="Copy request" text={round && (() => JSON.stringify(round.request))} />
       </footer>

@@ -1,4 +1,5 @@
 import { render, type VNode } from 'preact'
+import { keepingFocus } from './focus'
 import './styles.css'
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
@@ -6,7 +7,7 @@ export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 /** Renders the page. Each partition that has changed its place slides from its old position to the new one. */
 export function draw(page: VNode): void {
   const before = reducedMotion.matches ? null : chipPositions()
-  render(page, document.body)
+  keepingFocus(() => render(page, document.body))
   if (!before) return
   for (const [key, { chip, left, top }] of chipPositions()) {
     const old = before.get(key)

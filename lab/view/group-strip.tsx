@@ -1,11 +1,14 @@
 /** Shows a button for each topic and consumer. Clicking one opens a form, which adds a step to the scenario. */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { type Consumer, deployOf, nextNames, podId, type Topic } from '../model/scenario'
+import { useState } from 'preact/hooks'
+import { type Consumer, deployOf, nextNames, parseTopics, podId, type Topic } from '../model/scenario'
 import { limits } from '../model/url'
 import { Button } from './controls'
+import { heirs } from './focus'
+import { Note } from './note'
 import { hueOf, topicLabel } from './rows'
-import { addSteps, openScenario, service, state, update } from './state'
+import { addSteps, attempt, openScenario, service, state, update } from './state'
 
 export function GroupStrip() {
   const { editor } = state
@@ -14,11 +17,17 @@ export function GroupStrip() {
   const topic = topics.find(({ topic }) => editor === `topic-${topic}`)
   const consumer = consumers.find(({ id }) => editor === `consumer-${id}`)
   const addOne = () => addSteps([{ do: 'join', consumer: { id: nextNames(ids, 1)[0]! } }])
+  const deploy = () => {
+    if (consumers.length === 0) throw new Error('there is no consumer to replace')
+    addSteps(...deployOf(consumers))
+  }
+  // When a form closes, the focus returns to the button that opened it. If that is gone too, to the one beside it.
+  const openers = heirs(editor ?? '', topic ? 'new-topic' : 'new-consumer')
   return (
-    <section class="strip" aria-label="Group">
+    <section class="strip" aria-label="Group" {...openers}>
       <div class="line">
         <small>Group</small>
-        <Button class="token add" label="deploy" onClick={() => addSteps(...deployOf(consumers))} />
+        <Edit class="token add" label="deploy" edit={deploy} />
         <Token opens="new-group" kind="add" label="start with my own …" />
       </div>
       <div class="line">
@@ -33,18 +42,23 @@ export function GroupStrip() {
         {ids.map(id => (
           <Token key={id} opens={`consumer-${id}`} kind="" label={id} />
         ))}
-        <Button class="token add" label="+ 1" onClick={addOne} />
+        <Edit class="token add" label="+ 1" edit={addOne} />
         <Token opens="new-consumer" kind="add" label="+ consumers …" />
       </div>
       <div id="editor" key={editor}>
-        {(topic || editor === 'new-topic') && <TopicEditor topic={topic} />}
+        {(topic || editor === 'new-topic') && <TopicEditor topic={topic} taken={topics} />}
         {consumer && <ConsumerEditor consumer={consumer} topics={topics} />}
         {editor === 'new-consumer' && <NewConsumers topics={topics} taken={ids} />}
         {editor === 'new-group' && <NewGroup />}
       </div>
+      <Note about="edit" />
     </section>
   )
 }
+
+const Edit = ({ edit, ...props }: { label: string; class?: string; edit: () => void }) => (
+  <Button {...props} onClick={() => attempt(edit)} />
+)
 
 /** A button that opens or closes a form. `opens` identifies the form, and is in `state.editor` while it is open. */
 const Token = ({ opens, kind, label, style }: { opens: string; kind: string; label: string; style?: string }) => (
@@ -52,6 +66,7 @@ const Token = ({ opens, kind, label, style }: { opens: string; kind: string; lab
     label={label}
     class={`token ${kind}`}
     style={style}
+    data-key={opens}
     aria-expanded={state.editor === opens}
     aria-controls="editor"
     onClick={() => update({ editor: state.editor === opens ? undefined : opens })}
@@ -60,33 +75,39 @@ const Token = ({ opens, kind, label, style }: { opens: string; kind: string; lab
 
 function NewGroup() {
   const submit = (form: FormData) => {
-    const topics = new Map(words(form, 'Topics').map(word => [word.split('=')[0]!, Number(word.split('=')[1])]))
     const start = {
-      topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })),
+      topics: parseTopics(text(form, 'Topics')),
       consumers: Array.from({ length: Number(text(form, 'Consumers')) }, (_, i) => ({ id: podId(i, 1) })),
     }
     openScenario({ start, steps: [] })
   }
   return (
     <Form title="New group" verb="Start" submit={submit}>
-      <Field name="Topics" required pattern="\s*([^\s,=]+=[1-9]\d*([\s,]+|$))+" defaultValue="orders=12 audit=3" />
+      <Field name="Topics" required class="long" aria-describedby="format" defaultValue="orders=12 audit=3" />
+      <small id="format">
+        name=partitions for each topic, with spaces between; {limits.partitions} partitions at most
+      </small>
       <Count name="Consumers" max={limits.consumers} defaultValue={4} />
     </Form>
   )
 }
 
 /** A form that adds partitions to `topic`, or creates a new topic if `topic` is undefined. */
-function TopicEditor({ topic }: { topic: Topic | undefined }) {
+function TopicEditor({ topic, taken }: { topic: Topic | undefined; taken: readonly Topic[] }) {
   const min = (topic?.partitions ?? 0) + 1
   const read = (form: FormData): Topic => ({
     topic: topic?.topic ?? text(form, 'Name'),
     partitions: Number(text(form, 'Partitions')),
     racks: words(form, 'Broker racks'),
   })
-  const submit = (form: FormData) => addSteps([{ do: 'grow', topic: read(form) }])
+  const submit = (form: FormData) => {
+    const given = read(form)
+    if (!topic && taken.some(other => other.topic === given.topic)) throw new Error(`"${given.topic}" already exists`)
+    addSteps([{ do: 'grow', topic: given }])
+  }
   return (
     <Form title={topic?.topic ?? 'New topic'} verb={topic ? 'Apply' : 'Add'} submit={submit}>
-      {topic ? <Button label="Delete" onClick={() => addSteps([{ do: 'delete', topic }])} /> : <Name />}
+      {topic ? <Edit label="Delete" edit={() => addSteps([{ do: 'delete', topic }])} /> : <Name />}
       <Count name="Partitions" min={min} max={limits.partitions} defaultValue={topic ? min : 6} />
       <Field name="Broker racks" placeholder="none" defaultValue={topic?.racks?.join(' ') ?? ''} />
     </Form>
@@ -97,9 +118,9 @@ function ConsumerEditor({ consumer, topics }: { consumer: Consumer; topics: read
   const submit = (form: FormData) => addSteps([{ do: 'subscribe', consumer: { ...consumer, topics: chosenIn(form) } }])
   return (
     <Form title={consumer.id} verb="Apply" submit={submit}>
-      <Button label="Crash" onClick={() => addSteps([{ do: 'crash', consumer }])} />
-      <Button label="Remove" onClick={() => addSteps([{ do: 'leave', consumer }])} />
-      <Subscription topics={topics} chosen={consumer.topics} />
+      <Edit label="Crash" edit={() => addSteps([{ do: 'crash', consumer }])} />
+      <Edit label="Remove" edit={() => addSteps([{ do: 'leave', consumer }])} />
+      <Subscription key={JSON.stringify(consumer.topics)} topics={topics} initial={consumer.topics} />
     </Form>
   )
 }
@@ -116,7 +137,7 @@ function NewConsumers({ topics, taken }: { topics: readonly Topic[]; taken: read
       <Name defaultValue={nextNames(taken, 1)[0]} />
       <Count name="How many" max={limits.consumers} defaultValue={1} />
       <Field name="Rack" placeholder="none" />
-      <Subscription topics={topics} chosen={undefined} />
+      <Subscription topics={topics} initial={undefined} />
     </Form>
   )
 }
@@ -124,8 +145,7 @@ function NewConsumers({ topics, taken }: { topics: readonly Topic[]; taken: read
 function Form(props: { title: string; verb: string; submit: (form: FormData) => void; children: ComponentChildren }) {
   const submit = (event: SubmitEvent & { currentTarget: HTMLFormElement }) => {
     event.preventDefault()
-    props.submit(new FormData(event.currentTarget))
-    if (state.editor?.startsWith('new-')) update({ editor: undefined })
+    attempt(() => props.submit(new FormData(event.currentTarget)))
   }
   return (
     <form class="line card" onSubmit={submit}>
@@ -149,19 +169,34 @@ const Count = (props: { name: string; min?: number; max: number; defaultValue: n
   <Field type="number" min={1} required {...props} />
 )
 
-const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: Consumer['topics'] }) => (
-  <fieldset class="line" aria-label="Subscription">
-    Subscribes to
-    <label>
-      <input type="checkbox" name="every" defaultChecked={!chosen} /> every topic
-    </label>
-    {topics.map(({ topic }) => (
-      <label key={topic}>
-        <input type="checkbox" name="topics" value={topic} defaultChecked={chosen?.includes(topic) ?? true} /> {topic}
+/** "Every topic" includes those of later steps. Ticking it ticks all topics, and unticking a topic unticks it. */
+function Subscription({ topics, initial }: { topics: readonly Topic[]; initial: Consumer['topics'] }) {
+  const [chosen, choose] = useState(initial)
+  const ticked = chosen ?? topics.map(({ topic }) => topic)
+  const toggle = (topic: string) =>
+    choose(ticked.includes(topic) ? ticked.filter(t => t !== topic) : [...ticked, topic])
+  return (
+    <fieldset class="line" aria-label="Subscription">
+      Subscribes to
+      <label>
+        <input type="checkbox" name="every" checked={!chosen} onChange={() => choose(chosen ? undefined : ticked)} />{' '}
+        every topic
       </label>
-    ))}
-  </fieldset>
-)
+      {topics.map(({ topic }) => (
+        <label key={topic}>
+          <input
+            type="checkbox"
+            name="topics"
+            value={topic}
+            checked={ticked.includes(topic)}
+            onChange={() => toggle(topic)}
+          />{' '}
+          {topic}
+        </label>
+      ))}
+    </fieldset>
+  )
+}
 
 const text = (form: FormData, field: string): string => String(form.get(field) ?? '').trim()
 const words = (form: FormData, field: string): string[] => text(form, field).match(/[^\s,]+/g) ?? []

@@ -3,87 +3,95 @@
 import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { type Change, changeBetween, isBetweenRounds } from '../model/changes'
+import type { Change } from '../model/changes'
+import { type History, observe } from '../model/history'
 import { nameOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
 import { draw } from './draw'
 import { hueOf, Legend, Rows, topicLabel } from './rows'
 
-const MAX_CHANGES = 200
+const silence = 'the lab’s server does not respond'
+/** A server that hangs gives no error. After this time, the page says so, and goes on waiting. */
+const PATIENCE_MS = 15_000
 
-let latest: Snapshot | undefined
-/** The latest snapshot outside a rebalance. The page draws it, because brokers return no assignments during one. */
-let stable: Snapshot | undefined
-/** The snapshot that the next change is measured from. */
-let settled: Snapshot | undefined
-/** The changes of members and assignment that the page has seen since it was opened, the newest first. */
-let changes: (Change & { before: Snapshot; at: number })[] = []
+let seen: History | undefined
+/** Why the last poll has failed. */
+let problem: string | null | undefined
 const openedAt = Date.now()
-let totalMoved = 0
 
 /** Requests the group's latest snapshot from the server, redraws the page, and schedules the next request. */
 async function poll(): Promise<void> {
-  const { snapshot, problem, nextInMs }: Partial<PollResponse> = await fetch('live')
+  const patience = setTimeout(() => show(problem ?? silence), PATIENCE_MS)
+  const response: Partial<PollResponse> = await fetch('live')
     .then(response => response.json())
-    .catch(() => ({ problem: 'The lab’s server does not respond. This is the last known state.', nextInMs: 2000 }))
-  setTimeout(poll, nextInMs)
-  latest = snapshot ?? latest
-  if (snapshot?.state === 'Stable' || snapshot?.state === 'Empty') {
-    stable = snapshot
-    if (!isBetweenRounds(snapshot)) record(snapshot)
-  }
-  draw(<LivePage problem={problem} />)
+    .catch(() => ({ problem: silence, nextInMs: 2000 }))
+  clearTimeout(patience)
+  setTimeout(poll, response.nextInMs)
+  if (response.snapshot) seen = observe(seen, response.snapshot)
+  show(response.problem)
 }
 
-function record(snapshot: Snapshot): void {
-  const before = settled ?? snapshot
-  const change = changeBetween(before, snapshot)
-  settled = snapshot
-  if (!change) return
-  totalMoved += change.moved
-  changes = [{ ...change, before, at: snapshot.at }, ...changes].slice(0, MAX_CHANGES)
+function show(newProblem: typeof problem): void {
+  problem = newProblem
+  draw(seen ? <LivePage {...seen} /> : <Status>{problem ?? 'Loading the group …'}</Status>)
 }
 
-const LivePage = ({ problem }: { problem: string | null | undefined }) => (
-  <>
-    <header>
-      <div>
-        <h1>Group {latest?.groupId}</h1>
-        <p class="faint">{latest && describeState(latest)}</p>
-      </div>
-      {stable && <LabLink snapshot={stable} />}
-    </header>
-    <main>
-      {problem && (
-        <p class="note card" role="status">
-          {problem}
-        </p>
-      )}
-      {latest?.notes.map(text => (
-        <p class="note card" key={text}>
-          {text}
-        </p>
-      ))}
-      {stable && <Members snapshot={stable} />}
-      <h2>
-        {counted(totalMoved, 'partition')} moved since {timeOf(openedAt)}
-      </h2>
-      <p class="faint">The group is polled, so several quick rebalances can appear as one change, or as none.</p>
-      <div role="log">
-        {changes.map(change => (
-          <p key={change.at}>
-            <time class="faint">{timeOf(change.at)}</time> {change.text}
-          </p>
-        ))}
-      </div>
-    </main>
-  </>
+const Status = ({ children }: { children: string }) => (
+  <p class="note card" role="status">
+    {children}
+  </p>
 )
 
-function describeState({ at, state, protocol, members, topics }: Snapshot): string {
+function LivePage({ latest, stable, changes, moved }: History) {
+  const lastKnown = `This is the last known picture, from ${timeOf((stable ?? latest).at)}.`
+  const isOld = Boolean(problem) || stable !== latest
+  return (
+    <>
+      <header>
+        <div>
+          <h1>Group {latest.groupId}</h1>
+          <p class="faint">{describeState(latest)}</p>
+        </div>
+        {stable && <LabLink snapshot={stable} />}
+      </header>
+      <main class={isOld ? 'outdated' : undefined}>
+        {problem && <Status>{`${lastKnown} The group cannot be read: ${problem}.`}</Status>}
+        {latest.notes.map(text => (
+          <p class="note card" key={text}>
+            {text}
+          </p>
+        ))}
+        {stable && isOld && !problem && <p class="faint">{lastKnown}</p>}
+        {stable && <Members snapshot={stable} change={changes[0]} />}
+        <h2>
+          {counted(moved, 'partition')} moved since {timeOf(openedAt)}
+        </h2>
+        <p class="faint">The group is polled, so several quick rebalances can appear as one change, or as none.</p>
+        <div role="log">
+          {changes.map(({ at, text }, i) => (
+            <p key={changes[i + 1]?.at ?? 0}>
+              <time class="faint">{timeOf(at)}</time> {text}
+            </p>
+          ))}
+        </div>
+      </main>
+    </>
+  )
+}
+
+function describeState({ at, state, protocol, members, topics, lag }: Snapshot): string {
   const partitions = Object.values(topics).reduce((sum, count) => sum + count, 0)
   const size = [counted(members.length, 'member'), counted(partitions, 'partition')]
-  return listed(state, protocol, ...size, `seen at ${timeOf(at)}`)
+  return listed(state, protocol, ...size, partitions > 0 && describeLag(lag, partitions), `seen at ${timeOf(at)}`)
+}
+
+/** A partition without a committed offset has no known lag, so it must not pass for one that is caught up. */
+function describeLag(lag: Snapshot['lag'], partitions: number): string {
+  if (!lag) return 'lag unknown'
+  const { records, partitionsWithoutCommit: without } = lag
+  if (without === 0) return `lag ${records}`
+  const uncommitted = `${counted(without, 'partition')} without a committed offset`
+  return without < partitions ? `lag ${records}, and ${uncommitted}` : `lag unknown: ${uncommitted}`
 }
 
 const listed = (...facts: unknown[]): string => facts.filter(Boolean).join(' · ')
@@ -101,7 +109,7 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
   return <a href={`lab${encode({ scenario, step: 1 })}`}>Try changes in the lab</a>
 }
 
-function Members({ snapshot }: { snapshot: Snapshot }) {
+function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | undefined }) {
   const topics = topicsOf(snapshot)
   const rows = snapshot.members.map(member => {
     const { memberId: id, host, subscription, version, lag, handOver } = member
@@ -114,13 +122,14 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
       </>
     )
     const count = owned.size > 0 ? counted(owned.size, 'partition') : !handOver && 'idle'
-    const summary = listed(handOver?.replace('-', ' '), count, lag && owned.size > 0 && `lag ${lag.records}`)
+    const summary = listed(handOver?.replace('-', ' '), count, owned.size > 0 && describeLag(lag, owned.size))
     return { id, name, summary, owned, coming: new Set(namesOf(member.incoming)) }
   })
-  const { before: earlier = snapshot, ownersBefore: before = ownersOf(snapshot) } = changes[0] ?? {}
-  const names = new Map([earlier, snapshot].flatMap(each => each.members.map(one => [one.memberId, nameOf(one, each)])))
+  const before = new Map([...ownersOf(snapshot), ...(change?.movedFrom ?? [])])
+  const reasons = change?.reasons ?? new Map()
+  const names = new Map(snapshot.members.map(member => [member.memberId, nameOf(member, snapshot)]))
   return (
-    <section class="card" aria-label="Members">
+    <section class="live card" aria-label="Members">
       <p class="line">
         {topics.map(({ topic }, t) => (
           <span key={topic} class="token topic" style={hueOf(t)}>
@@ -128,12 +137,19 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
           </span>
         ))}
       </p>
-      <Rows board="live" topics={topics} rows={rows} before={before} nameOf={id => names.get(id) ?? id} />
-      <Legend>Point at a partition to see where it came from.</Legend>
+      <Rows
+        board="live"
+        topics={topics}
+        rows={rows}
+        before={before}
+        reasons={reasons}
+        nameOf={id => names.get(id) ?? id}
+      />
+      <Legend>Select a partition to see why it moved.</Legend>
     </section>
   )
 }
 
 document.title = 'Live group'
-draw(<LivePage problem="Loading the group …" />)
+show(null)
 void poll()

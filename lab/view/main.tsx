@@ -1,27 +1,24 @@
 import { presets } from '../model/presets'
 import { encode } from '../model/url'
 import { Boards } from './board'
-import { Button, CopyButton } from './controls'
+import { CopyButton } from './controls'
 import { draw } from './draw'
+import { heirs } from './focus'
 import { GroupStrip } from './group-strip'
+import { Note } from './note'
 import { handleShortcut, Player } from './player'
 import { Legend } from './rows'
 import { Scores } from './scores'
-import { lastStep, loadUrl, runs, service, state, stepTitle, update } from './state'
+import { lastStep, loadUrl, runs, service, state, stepTitle } from './state'
 
 const App = () => (
   <>
     <Header />
-    <main>
-      {state.note && (
-        <div class="note card" role="alert">
-          {state.note}
-          <Button label="×" class="quiet" aria-label="Dismiss" onClick={() => update({ note: undefined })} />
-        </div>
-      )}
+    <main {...heirs('step')}>
+      <Note about="url" />
       <Scores />
       <Player />
-      <Legend>Point at a partition to see why. The figures are for this step.</Legend>
+      <Legend>Select a partition to see why. The figures are for this step.</Legend>
       <Boards />
       <GroupStrip />
       <Notes />
@@ -69,7 +66,7 @@ const Notes = () => (
     </p>
     <p>
       A live group gets the same partition counts, but its random member ids decide who gets which partitions. Keys: ←
-      and → step, space plays.
+      and → step, space plays. Tab reaches the partitions, and the arrow keys then go from one to the next.
     </p>
   </section>
 )

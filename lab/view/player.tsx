@@ -7,15 +7,21 @@ export function Player() {
   const { step } = state
   return (
     <section class="player line" aria-label="Steps">
+      {/* A button that is `disabled` would lose the focus at the first and the last step. */}
       <div class="playback line">
-        <Button label="←" aria-label="Step back" disabled={step === 0} onClick={() => goTo(step - 1)} />
+        <Button label="←" aria-label="Step back" aria-disabled={step === 0} onClick={() => goTo(step - 1)} />
         <Button
           label={state.isPlaying ? 'Pause' : 'Play'}
           class="play"
           disabled={lastStep() === 0}
           onClick={togglePlayback}
         />
-        <Button label="→" aria-label="Step forward" disabled={step === lastStep()} onClick={() => goTo(step + 1)} />
+        <Button
+          label="→"
+          aria-label="Step forward"
+          aria-disabled={step === lastStep()}
+          onClick={() => goTo(step + 1)}
+        />
       </div>
       <div class="line">
         {Array.from({ length: lastStep() + 1 }, (_, i) => (
@@ -25,6 +31,7 @@ export function Player() {
             class="step"
             title={stepTitle(i)}
             aria-label={`Step ${i}: ${stepTitle(i)}`}
+            data-key={i === step ? 'step' : undefined}
             aria-current={i === step ? 'step' : undefined}
             onClick={() => goTo(i)}
           />

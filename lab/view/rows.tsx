@@ -1,8 +1,12 @@
 /** Draws an assignment. Each consumer has a row, and each of its partitions is a small box there, called a chip. */
 
 import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useState } from 'preact/hooks'
+import { append } from '../../src/planner/input/numbered-group'
 import { partitionsOf, type Topic } from '../model/scenario'
 import type { Owners } from '../model/simulate'
+import { heirs } from './focus'
+import { moveFocus, Reason } from './reason'
 
 interface Row {
   /** The consumer's id. Undefined for the extra row that shows unassigned partitions. */
@@ -20,10 +24,11 @@ interface RowsProps {
   readonly board: string
   readonly topics: readonly Topic[]
   readonly rows: readonly Row[]
+  /** A partition is drawn as moved if its owner is another than here. */
   readonly before: Owners
-  /** The planner's explanations, each of which starts with the name of a partition. */
-  readonly reasons?: readonly string[]
-  /** What a chip's tooltip calls the consumer with this id. By default the id itself. */
+  /** The explanations by partition, each of which starts with the partition's name. */
+  readonly reasons: ReadonlyMap<string, string>
+  /** What an explanation calls the consumer with this id. By default the id itself. */
   readonly nameOf?: (id: string) => string
 }
 
@@ -34,30 +39,64 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
   const owned = new Set(all.flat().flatMap(({ name }) => (placed.has(name) ? [] : name)))
   const unassigned: Row = { name: <em class="faint">unassigned</em>, summary: owned.size, owned, coming: new Set() }
 
-  function statusOf(name: string, { id, coming }: Row) {
-    const [from, owner] = [before.get(name), owners.get(name)]
-    const who = (id: string | undefined) => (id === undefined ? 'nobody' : nameOf(id))
-    if (coming.has(name)) return ['coming', `${name}: comes from ${who(owner ?? from)}`]
-    if (id === undefined) return ['kept', `${name}: unassigned`]
-    if (from === owner) return ['kept', `${name}: stays`]
-    return ['moved', reasons?.find(line => line.startsWith(`${name}: `)) ?? `${name}: ${who(from)} → ${who(id)}`]
+  const shown = owned.size > 0 ? [...rows, unassigned] : rows
+  const [picked, pick] = useState<string>()
+
+  function statusOf(name: string, { id, coming }: Row): [status: string, text: string] {
+    const reason = reasons.get(name)
+    if (id === undefined) return ['kept', reason ?? `${name}: unassigned`]
+    const owner = owners.get(name)
+    const move = `${name}: ${owner === undefined ? '' : `${nameOf(owner)} `}→ ${nameOf(id)}`
+    if (coming.has(name)) return ['coming', `${reason ?? move} (on its way)`]
+    return [before.get(name) === owner ? 'kept' : 'moved', reason ?? `${name}: stays with ${nameOf(id)}`]
   }
 
+  // A partition can have two chips: one with its owner, and one with the member that is warming up for it.
+  const chips = shown.flatMap(row =>
+    all.flatMap((partitions, t) =>
+      partitions.flatMap(({ name, partition }) => {
+        if (!row.owned.has(name) && !row.coming.has(name)) return []
+        const [status, text] = statusOf(name, row)
+        return { id: `${row.id} ${name}`, row, t, name, partition, status, text }
+      }),
+    ),
+  )
+  const current = chips.find(({ id }) => id === picked)
+  // A chip that is removed gets no blur event.
+  useLayoutEffect(() => void (current || pick(undefined)), [current?.id])
+  // Tab stops at one chip of a board, because there can be hundreds. Arrow keys reach the others.
+  const entry = current ?? chips.find(({ status }) => status !== 'kept') ?? chips[0]
+  const places = new Map<string, typeof chips>()
+  for (const chip of chips) append(places, `${chip.t} ${chip.row.id}`, chip)
+
   const chipsOf = (row: Row, t: number) =>
-    all[t]!.flatMap(({ name, partition }) => {
-      if (!row.owned.has(name) && !row.coming.has(name)) return []
-      const [status, title] = statusOf(name, row)
-      return (
-        <span key={name} class={`chip ${status}`} data-key={`${board} ${name}`} role="img" title={title}>
-          <span>{letterOf(t, topics)}</span>
-          {partition}
-        </span>
-      )
-    })
+    places.get(`${t} ${row.id}`)?.map(({ id, name, partition, status, text }) => (
+      <button
+        key={name}
+        type="button"
+        class={`chip ${status} ${id === picked ? 'picked' : ''}`}
+        data-key={`${board} ${name}`}
+        {...heirs(`${board} ${name}`)}
+        title={text}
+        aria-label={text}
+        tabIndex={id === entry?.id ? 0 : -1}
+        onFocus={() => pick(id)}
+        onBlur={() => pick(undefined)}
+        onClick={({ currentTarget }) => {
+          // Safari does not focus a button on a click.
+          currentTarget.focus()
+          pick(id)
+        }}
+        onKeyDown={event => (event.key === 'Escape' ? pick(undefined) : moveFocus(event))}
+      >
+        <span>{letterOf(t, topics)}</span>
+        {partition}
+      </button>
+    ))
 
   return (
     <div class="rows">
-      {(owned.size > 0 ? [...rows, unassigned] : rows).map(row => (
+      {shown.map(row => (
         <div key={row.id} class="row" data-member={row.id} data-summary={row.summary}>
           <span class="name">{row.name}</span>
           <small class="count">{row.summary}</small>
@@ -70,6 +109,7 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
           </span>
         </div>
       ))}
+      {current && <Reason key={current.id} text={current.text} />}
     </div>
   )
 }

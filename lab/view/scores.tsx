@@ -1,13 +1,29 @@
 /** A bar table that shows, for each strategy, how many partitions moved and how many paused in the whole scenario. */
 
-import { totalOf } from '../model/simulate'
+import { enumerate } from '../model/scenario'
+import { type Shortfall, totalOf } from '../model/simulate'
 import { runs, state } from './state'
 
 /** kafkajs' default `sessionTimeout`, in seconds. The partitions of a crashed consumer wait that long for a rebalance. */
 const sessionTimeout = 30
 
+/** How a figure can be below the least possible: a word beside the figure, and a sentence below the table. */
+const shortfalls: Record<Shortfall, { word: string; why: string }> = {
+  uneven: { word: 'but uneven', why: 'some consumers end up with more partitions than they need to have' },
+  racks: { word: 'but off rack', why: 'more partitions than necessary end up in a rack without a replica' },
+  unfinished: { word: 'unfinished', why: 'a deploy is cut short while pods still wait to hand over or to take over' },
+}
+
 export function Scores() {
-  const rows = runs.map(run => ({ ...run, ...totalOf(run.outcomes) }))
+  const rows = runs.map(run => {
+    const total = totalOf(run.outcomes)
+    return { ...run, ...total, shortfall: total.moved < total.least ? run.shortfall : undefined }
+  })
+  // Of equals, the last is marked. A strategy that saves moves by achieving less does not compete.
+  const best = rows
+    .filter(({ refusal, shortfall }) => !refusal && !shortfall)
+    .sort((a, b) => b.stopped - a.stopped || b.moved - a.moved)
+    .at(-1)
   const mostMoved = Math.max(1, ...rows.map(({ moved }) => moved))
   const mostStopped = Math.max(1, ...rows.map(({ stopped }) => stopped))
   // Each strategy starts a step from its own last assignment, so their minima can differ.
@@ -32,8 +48,8 @@ export function Scores() {
           </tr>
         </thead>
         <tbody>
-          {rows.map(({ setup, refusal, moved, least, stopped, peak }, i) => (
-            <tr key={setup.name} class={i === rows.length - 1 ? 'best' : undefined}>
+          {rows.map(({ setup, refusal, moved, least, stopped, peak, shortfall }) => (
+            <tr key={setup.name} class={setup === best?.setup ? 'best' : undefined}>
               <th scope="row">
                 {setup.name} <small class="wide-only">{setup.subtitle}</small>
               </th>
@@ -44,7 +60,7 @@ export function Scores() {
               ) : (
                 <>
                   <Score total={moved} least={least} most={mostMoved}>
-                    {moved > least && `${moved - least} too many`}
+                    {shortfall ? shortfalls[shortfall].word : moved > least && `${moved - least} too many`}
                   </Score>
                   <Score total={stopped} least={least} most={mostStopped}>
                     {stopped > 0 && `for up to ${noticedAfter + (setup.strategy === 'cooperative-sticky' ? 1 : 3)} s`}
@@ -58,6 +74,17 @@ export function Scores() {
           ))}
         </tbody>
       </table>
+      {Object.entries(shortfalls).map(([kind, { why }]) => {
+        const names = enumerate(rows.flatMap(({ setup, shortfall }) => (shortfall === kind ? setup.name : [])))
+        return (
+          names && (
+            <p key={kind} class="faint">
+              The least possible is what it takes to complete each change with the best assignment. With {names}, fewer
+              partitions move because {why}.
+            </p>
+          )
+        )
+      })}
     </section>
   )
 }

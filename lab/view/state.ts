@@ -11,8 +11,8 @@ interface State extends Position {
   /** True if the page shows the assignment after the first round of a cooperative rebalance, not the final one. */
   showsFirstRound?: boolean
   isPlaying?: boolean
-  /** A message at the top of the page, such as why an edit failed. Stays until dismissed or the scenario changes. */
-  note?: string | undefined
+  /** A message, such as why an edit failed. Stays until it is dismissed or the scenario changes. */
+  note?: { readonly about: 'url' | 'edit'; readonly text: string } | undefined
   /** The open form of group-strip.tsx: `topic-NAME`, `consumer-ID`, `new-topic`, `new-consumer` or `new-group`. */
   editor?: string | undefined
 }
@@ -67,15 +67,22 @@ export function togglePlayback(): void {
   if (state.isPlaying) stepTimer = window.setTimeout(advance, STEP_MS / 3)
 }
 
-/** Shows the end of a scenario that the user has made, or why it is impossible. The browser's Back button undoes it. */
-export function openScenario(scenario: Scenario, note?: string): void {
+/** Runs an edit of the user. If that throws, the page says why, and the open form keeps its input. */
+export function attempt(edit: () => void): void {
   try {
-    checkSize(scenario)
-    show({ scenario, step: scenario.steps.length, note }, true)
-    history.pushState(null, '', encode(state))
+    edit()
   } catch (error) {
-    update({ note: `Not possible: ${error instanceof Error ? error.message : error}.` })
+    update({ note: { about: 'edit', text: `Not possible: ${(error as Error).message}.` } })
   }
+}
+
+/** Shows the end of a scenario that the user has made. Throws if it is impossible. The browser's Back undoes it. */
+export function openScenario(scenario: Scenario, warning?: string): void {
+  checkSize(scenario)
+  const note = warning ? ({ about: 'edit', text: warning } as const) : undefined
+  const editor = state.editor?.startsWith('new-') ? undefined : state.editor
+  show({ scenario, step: scenario.steps.length, note, editor }, true)
+  history.pushState(null, '', encode(state))
 }
 
 /** Continues the scenario with `added` after the step on screen, in place of its later steps. */
@@ -91,6 +98,7 @@ export function loadUrl(): void {
   try {
     show({ ...decode(location.hash), frontBoard: undefined, note: undefined, editor: undefined })
   } catch (error) {
-    show({ ...decode(''), note: `The URL is invalid: ${(error as Error).message}. This is the default scenario.` })
+    const text = `The URL is invalid: ${(error as Error).message}. This is the default scenario.`
+    show({ ...decode(''), note: { about: 'url', text } })
   }
 }

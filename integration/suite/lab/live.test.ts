@@ -1,40 +1,21 @@
-import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
-import { afterEach, expect, test } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
+import { clientOf } from '../../../test/support/broker-view'
 import type { GroupDriver } from '../../../test/support/driver'
-import { groupFlags, inspect } from '../../../test/support/inspect'
+import { inspect } from '../../../test/support/inspect'
 import { startGroup } from '../../../test/support/shared-kafka'
-import { until } from '../../../test/support/wait'
 import { withInstanceId } from '../../versions/scenarios'
-import { figuresOn, open, ownersOn, page, screenshot } from './browser'
+import { board, chip, figuresOn, overflow, ownersOn, page, pick, screens, screenshot } from './browser'
+import { server, totalMoved, untilLogged, untilShown, watch } from './watch'
 
 let group: GroupDriver
-let server: ChildProcess
-afterEach(() => page?.goto('about:blank').then(() => void server?.kill('SIGKILL')))
-
-/** Starts `lab --group`, and opens its page. */
-async function watch(): Promise<void> {
-  const program = ['--require', join(__dirname, 'outage.cjs'), join(__dirname, '../../../dist/tools/main.js'), 'lab']
-  const flags = [...groupFlags(group), '--interval', '500']
-  server = spawn(process.execPath, [...program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
-  await open(/http:\S+/.exec(String(await once(server.stdout!, 'data')))![0])
-}
-
-const untilLogged = (text: string) => page.getByRole('log').getByText(text).waitFor({ timeout: 120_000 })
-
-const untilShown = (owners: ReadonlyMap<string, string>) =>
-  until('that the page shows the assignment', async () => {
-    const shown = await ownersOn('Members')
-    return [...owners].every(([partition, name]) => shown[partition] === group.member(name).memberId)
-  })
 
 test('the page and inspect show who waits, warms up and leaves (needs Chromium)', async () => {
   const options = (version: string) => ({ version, takeOverTimeoutMs: 120_000 })
   group = await startGroup({ topics: { watched: 4 }, traffic: 0, options: options('v1') })
   await group.add('old-1', 'old-2')
   await group.settled()
-  await watch()
+  await watch(group)
   const untilRow = (name: string, state: string) =>
     page.locator('.row', { hasText: name }).locator('.count', { hasText: state }).waitFor()
 
@@ -58,7 +39,7 @@ test('the page shows versions, hand-overs and the total of moves (needs Chromium
   group = await startGroup({ topics: { deployed: 4 }, traffic: 0, handOver: true, options: options('v1') })
   await group.add('old')
   await group.settled()
-  await watch()
+  await watch(group)
   await page.locator('.name', { hasText: /^old version v1/ }).waitFor()
 
   await group.addWith('new', { options: options('v2') })
@@ -73,7 +54,7 @@ test('the page says that a member has restarted, and counts no moves for it (nee
   group = await startGroup({ topics: { restarted: 4 }, traffic: 0 })
   const first = await group.addWith('first', { ...withInstanceId('pod-0'), clientId: 'pod' })
   await group.settled()
-  await watch()
+  await watch(group)
   await page.locator('.name', { hasText: 'pod' }).waitFor()
   await first.kill()
   await group.addWith('second', { ...withInstanceId('pod-0'), clientId: 'pod' })
@@ -86,14 +67,14 @@ test('the page shows a live group, counts moves as its leader does, and survives
   await group.add('api-1')
   await group.addWith('markup', { clientId: markup, topics: ['lab-orders'] })
   const before = await group.settled()
-  await watch()
-  await untilShown(before.owners)
+  await watch(group)
+  await untilShown(group, before.owners)
   expect(await page.locator('header').textContent()).toContain('Stable · sticky · 2 members · 8 partitions')
   expect(await page.getByText(markup).first().isVisible()).toBe(true)
 
   await group.add('api-2')
   const { owners, rebalance } = await group.settled()
-  await untilShown(owners)
+  await untilShown(group, owners)
   const { moved } = rebalance!
   expect(await page.getByRole('log').textContent()).toContain(`api-2 joined: ${moved} of 8 partitions moved`)
   await page.getByRole('heading', { name: `${moved} partitions moved since` }).waitFor()
@@ -103,7 +84,7 @@ test('the page shows a live group, counts moves as its leader does, and survives
   await page.getByRole('heading', { name: 'one-more joins' }).waitFor()
   expect(await figuresOn('sticky')).toEqual(['2', '8', '2'])
   await page.goBack()
-  await untilShown(owners)
+  await untilShown(group, owners)
 
   server.kill('SIGUSR2')
   expect(await page.getByRole('status').textContent()).toMatch(/cannot be reached|in \d+ ms/)
@@ -113,4 +94,46 @@ test('the page shows a live group, counts moves as its leader does, and survives
   await page.goto('about:blank')
   server.kill('SIGINT')
   expect(await once(server, 'exit')).toEqual([0, null])
+})
+
+describe.each(screens)('on a %s (needs Chromium)', screen => {
+  test('a group that hangs at its first record has no lag of 0, and an outage is called one', async () => {
+    const topic = `hanging_${screen}_`.padEnd(60, 'x')
+    group = await startGroup({ topics: { [topic]: 1 }, traffic: 0, groupId: topic, handlerDelayMs: 3_600_000 })
+    const producer = clientOf(group.kafka).producer()
+    await producer.connect()
+    await producer.send({ topic, messages: Array(1000).fill({ value: 'v' }) }).finally(() => producer.disconnect())
+    await group.add('hangs')
+    const { owners } = await group.settled()
+    await watch(group, screen)
+    await untilShown(group, owners)
+    expect(await page.locator('.count').textContent()).toContain('lag unknown: 1 partition without a committed offset')
+    expect(await page.locator('body').textContent()).not.toContain('lag 0')
+    expect(await overflow()).toBe(0)
+
+    server.kill('SIGUSR2')
+    expect(await page.getByRole('status').textContent()).toMatch(/^This is the last known picture, from \d/)
+    await screenshot(`live-hanging-${screen}`)
+  })
+
+  test('when all consumers stop and two start, the total counts what is drawn as moved', async () => {
+    const topic = `again-${screen}`
+    group = await startGroup({ topics: { [topic]: 12 }, traffic: 0 })
+    const [old] = await group.add('old')
+    const { owners } = await group.settled()
+    await watch(group, screen)
+    await untilShown(group, owners)
+    await old!.stop()
+    await untilLogged('old left: 12 partitions became unassigned')
+    await group.add('a')
+    await untilShown(group, (await group.settled()).owners)
+    expect([await board('Members').locator('.moved').count(), await totalMoved()]).toEqual([12, 12])
+    expect(await pick(chip('Members', `${topic}-3`))).toBe(`${topic}-3: old → a, old has left`)
+
+    await group.add('b')
+    await untilShown(group, (await group.settled()).owners)
+    expect([await board('Members').locator('.moved').count(), await totalMoved()]).toEqual([6, 18])
+    expect(await pick(board('Members').locator('.moved').last())).toMatch(/a → b, .* b joined$/)
+    await screenshot(`live-again-${screen}`)
+  })
 })

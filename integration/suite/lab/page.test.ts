@@ -4,24 +4,10 @@ import { expect, test } from '@jest/globals'
 import { podId } from '../../../lab/model/scenario'
 import { planFromJson } from '../../../src/tools/plan/plan-request'
 import { board, figuresOn, open, ownersOn, page, screenshot } from './browser'
+import { button, click, field, fill, note, press, steps } from './controls'
 
-// `getByRole` would compute the role of each of several hundred partitions, at each call.
-const button = (name: string) => page.locator(`//button[normalize-space(.)="${name}" or @aria-label="${name}"]`)
-const field = (label: string) => page.locator('form').getByLabel(label)
 const menu = () => page.locator('select[aria-label=Scenario]')
-const press = (key: string) => page.keyboard.press(key)
 const untilAt = (hasText: string | RegExp) => page.locator('.player h2', { hasText }).waitFor()
-const note = () => page.locator('[role=alert]').textContent()
-/** Reads the scenario's step titles from their buttons, such as `api-4 joins`. Step 0, the start, is left out. */
-const steps = () => page.locator('.step').evaluateAll(all => all.slice(1).map(step => step.getAttribute('title')))
-
-async function click(...names: string[]): Promise<void> {
-  for (const name of names) await button(name).click()
-}
-
-async function fill(fields: Record<string, string>): Promise<void> {
-  for (const [label, value] of Object.entries(fields)) await field(label).fill(value)
-}
 
 test('the first view compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
   await open('')
@@ -197,7 +183,7 @@ test('follows the dark colour scheme, and gives every control an accessible name
 })
 
 test.each([360, 768, 1280])('fits a screen %i pixels wide, with one board at a time on a phone', async width => {
-  await open('#preset=there-and-back', { isMobile: true })
+  await open('#preset=there-and-back', { screen: 'phone' })
   await page.setViewportSize({ width, height: 844 })
   if (width < 768) await click('range')
   expect(await page.locator('.board:visible').count()).toBe(width < 768 ? 1 : 5)

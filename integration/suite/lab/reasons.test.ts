@@ -1,0 +1,78 @@
+/** Tests that the page that compares strategies explains its moves and its figures, on a desktop and on a phone. */
+
+import { describe, expect, test } from '@jest/globals'
+import { board, chip, isInView, open, page, pick, screens, screenshot } from './browser'
+import { click, press } from './controls'
+
+describe.each(screens)('on a %s', screen => {
+  const tooltip = () => page.locator('[role=tooltip]')
+  const show = (name: string) => (screen === 'phone' ? click(name) : undefined)
+  const rowOf = (name: string) => page.locator('tr', { has: page.locator('th', { hasText: new RegExp(`^${name} `) }) })
+
+  test('a click or a tap on a partition says why it moved, on every board', async () => {
+    await open('#preset=one-crashes', { screen })
+    for (const name of ['roundrobin', 'range', 'kafka-sticky', 'sticky', 'cooperative-sticky']) {
+      await show(name)
+      expect(await pick(chip(name, 'orders-5'))).toMatch(/^orders-5: api-3 → api-\d, api-3 has crashed$/)
+      expect(await board(name).textContent()).not.toContain('nobody')
+    }
+    await screenshot(`reason-${screen}`)
+    await show('roundrobin')
+    expect(await pick(chip('roundrobin', 'orders-3'))).toContain('api-1 → api-2, roundrobin deals all partitions')
+    await show('range')
+    expect(await pick(chip('range', 'payments-2'))).toContain('api-2 → api-1, range splits the topic anew')
+    expect(await pick(chip('range', 'payments-0'))).toBe('payments-0: stays with api-1')
+    await page.locator('h1').click()
+    await tooltip().waitFor({ state: 'detached' })
+  })
+
+  test('Tab stops once on a board, and arrow keys reach each partition without changing the step', async () => {
+    await open('#preset=worked-trace', { screen })
+    await board('cooperative-sticky').getByText('2 · assign').focus()
+    await press('Tab')
+    expect(await tooltip().textContent()).toBe('t-2: W → Y, W has crashed')
+    await press('Home')
+    const read = []
+    for (let i = 0; i < 9; i++) {
+      read.push(await tooltip().textContent())
+      expect(await isInView(tooltip())).toBe(true)
+      await press('ArrowRight')
+    }
+    expect(new Set(read).size).toBe(9)
+    expect(read).toContain('t-6: X → Z, X owned 4, target 3')
+    expect(await page.locator('.player h2').textContent()).toContain('Step 1 of 1')
+    await press('Escape')
+    await tooltip().waitFor({ state: 'detached' })
+    await press('Tab')
+    expect(await page.locator(':focus').textContent()).toBe('Why')
+  })
+
+  test('the focus follows a partition that moves', async () => {
+    await open('#preset=worked-trace', { screen })
+    await chip('cooperative-sticky', 't-6').focus()
+    await page.evaluate(() => location.assign('#preset=worked-trace&step=0'))
+    await tooltip().getByText('t-6: stays with X').waitFor()
+  })
+
+  test('a deploy names the pod that stops, and the last row’s reason is not hidden', async () => {
+    await open('', { screen })
+    const text = await pick(board('hand-over').locator('.moved').last())
+    expect(text).toMatch(/^orders-\d+: (\S+-v1) → \S+-v2, \1 is stopped by the deploy, and hands over$/)
+    if (screen === 'phone') expect((await page.locator('.picked').boundingBox())!.width).toBeGreaterThanOrEqual(24)
+    await screenshot(`reason-deploy-${screen}`)
+  })
+
+  test('a figure below the least possible is explained, and not marked as the best', async () => {
+    await open('#preset=idle', { screen })
+    expect(await rowOf('range').locator('.score').first().textContent()).toMatch(/^6but uneven/)
+    expect(await page.locator('.scores').textContent()).toMatch(/least possible: 8.*With range, fewer .* because/s)
+    await screenshot(`uneven-${screen}`)
+
+    await open('', { screen })
+    expect(await page.locator('.scores').textContent()).not.toContain('because')
+    await click('deploy')
+    expect(await rowOf('hand-over').locator('.score').first().textContent()).toMatch(/^90unfinished/)
+    expect(await page.locator('.scores').textContent()).toMatch(/least possible: 126.*With hand-over, .* cut short/s)
+    expect(await page.locator('.best').textContent()).not.toContain('hand-over')
+  })
+})

@@ -1,0 +1,48 @@
+import { expect, test } from '@jest/globals'
+import { presets } from './presets'
+import { reasonsOf } from './reasons'
+import type { Scenario, Step } from './scenario'
+import { simulate, totalOf } from './simulate'
+
+const runOf = (scenario: Scenario, name: string) => simulate(scenario).find(({ setup }) => setup.name === name)!
+
+test.each([...presets])('in preset $key, each move of each strategy has a reason, and had an owner', preset => {
+  for (const run of simulate(preset))
+    for (const [step, { moved }] of run.outcomes.entries()) {
+      const lines = [...reasonsOf(preset, run, step).values()]
+      expect(lines).toHaveLength(moved)
+      expect(lines.filter(line => !/^\S+: \S+ → \S+, \w/.test(line) || line.includes('nobody'))).toEqual([])
+    }
+})
+
+const start = {
+  topics: ['t', 'u'].map(topic => ({ topic, partitions: 1 })),
+  consumers: [
+    { id: 'a', owned: ['t-0'] },
+    { id: 'b', owned: ['u-0'] },
+    { id: 'c', topics: ['u'] },
+  ],
+}
+
+test.each<[string, Step]>([
+  ['t-0: a → b, a has left', [{ do: 'leave', consumer: { id: 'a' } }]],
+  [
+    'u-0: b → c, chain (t-0) → b (u-0) → c; a has crashed; c owned 0, target 1',
+    [{ do: 'crash', consumer: { id: 'a' } }],
+  ],
+  ['t-0: a → b, a no longer subscribes to t', [{ do: 'subscribe', consumer: { id: 'a', topics: [] } }]],
+  ['u-1: → c, u-1 is new', [{ do: 'grow', topic: { topic: 'u', partitions: 2 } }]],
+  ['t-0: a → nobody, a has left', ['a', 'b'].map(id => ({ do: 'leave', consumer: { id } }))],
+])('%s', (line, step) => {
+  const scenario = { start, steps: [step] }
+  for (const name of ['sticky', 'cooperative-sticky'])
+    expect([...reasonsOf(scenario, runOf(scenario, name), 1).values()]).toContain(line)
+})
+
+test('a strategy that moves less than the least possible by ignoring racks is told apart from an uneven one', () => {
+  const topics = [{ topic: 't', partitions: 2, racks: ['r1', 'r2'] }]
+  const consumers = ['r2', 'r1'].map((rackId, i) => ({ id: `c${i}`, rackId }))
+  const run = runOf({ start: { topics, consumers }, steps: [[]] }, 'roundrobin')
+  expect([totalOf(run.outcomes), run.shortfall]).toMatchObject([{ moved: 0, least: 2 }, 'racks'])
+  expect(runOf(presets.find(({ key }) => key === 'idle')!, 'range').shortfall).toBe('uneven')
+})
