@@ -1,10 +1,12 @@
 /** What a starting member does with the state files of dead processes. The simulation covers its place in a group. */
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { compile } from '../../../../test/support/compile'
+import { root } from '../../../../test/support/root'
 import type { LogFields } from '../../../report/log-lines'
 import { prometheusMetrics } from '../../../report/prometheus'
 import { Reporter } from '../../../report/reporter'
@@ -14,6 +16,7 @@ import { fakeGroup, fakeMember, kafkaError, pretend } from '../testing/fake-grou
 import { DeadMembers } from './dead-members'
 import { loopCrashes } from './early-crashes'
 import { type DeadStateFile, StateDirectory } from './state-directory'
+import { formatVersion } from './state-format'
 
 // A member joins without waiting for slow files. With fake timers these tests wait, however busy the machine is.
 jest.setTimeout(120_000)
@@ -137,6 +140,46 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
     /^Cannot keep state files in .dev.null .+is no directory.+another directory.+the option stateDirectory/,
   )
   expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null', message }])
+})
+
+const read = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
+const released = read(join(root, 'test/cases/stored/739ccd12/state-file.note'))
+
+function stateFilePath(): string {
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+  return join(directory, names.find(name => name.endsWith('.note'))!)
+}
+
+/** A process dies and leaves `file`, which gets that process' id and the inode of its socket. */
+function leaves(file: object): string {
+  dies('a', null)
+  const path = stateFilePath()
+  const { inode, pid } = read(path)
+  writeFileSync(path, JSON.stringify({ ...file, inode, pid }))
+  return path
+}
+
+test('a state file of 739ccd12 is read whole, and its successor has all that 739ccd12 reads', async () => {
+  leaves(released)
+  const keep = jest.spyOn(StateDirectory.prototype, 'keep')
+  const { memberId, last } = released.content
+  expect(await start(new Set([memberId]))).toMatchObject({ asked: [memberId], last })
+  await keep.mock.results.at(-1)!.value
+  // 739ccd12 ignores the fields that it does not know.
+  expect(read(stateFilePath())).toMatchObject({
+    formatVersion: 1,
+    inode: expect.stringMatching(/^\d+$/),
+    pid: process.pid,
+    content: { memberId: 'new', last, clientId: expect.any(String), earlyDeaths: 2, keepsClientId: false },
+  })
+})
+
+test('a state file of a newer format is left alone, with a warning that says so', async () => {
+  const path = leaves({ ...released, formatVersion: formatVersion + 1 })
+  const { asked, last, lines } = await start(new Set([released.content.memberId]))
+  expect([asked, last, read(path).content]).toEqual([[], null, released.content])
+  const message = expect.stringMatching(/state file of format \d.*after a rollback/)
+  expect(lines).toMatchObject([{ event: 'state-file-too-new', formatVersion: formatVersion + 1, message }])
 })
 
 /** A member that finds these state files without any process having died. `isTaken` means that others are faster. */

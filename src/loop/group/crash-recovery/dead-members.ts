@@ -7,6 +7,7 @@ import type { Group } from '../group'
 import { type CrashRecord, EarlyCrashes, loopCrashes } from './early-crashes'
 import { type DeadStateFile, StateDirectory } from './state-directory'
 import { remedyFor } from './state-folder'
+import { formatVersion, NewerFormatError } from './state-format'
 
 /** How long a starting or stopping member waits for file operations. After that they go on in the background. */
 export const patienceMs = 500
@@ -61,11 +62,17 @@ export class DeadMembers {
     this.earlyCrashes = new EarlyCrashes(reporter, () => group.inBackground(() => this.saveStateFile()))
     if (stateDirectory === false) return
     this.directory = new StateDirectory(stateDirectory, coordinator.groupId, error =>
-      reporter.warnOnce(
-        'state-directory-unusable',
-        { stateDirectory, error: describeError(error) },
-        `Cannot keep state files in ${stateDirectory} (${describeError(error)}), so a restart after a crash waits for sessionTimeout. ${remedyFor(error)}, or set the option stateDirectory to false`,
-      ),
+      error instanceof NewerFormatError
+        ? reporter.warnOnce(
+            'state-file-too-new',
+            { stateDirectory, formatVersion: error.formatVersion },
+            `A crashed process has left a state file of format ${error.formatVersion} in ${stateDirectory}, and this release of kafkajs-sticky-assignor reads formats up to ${formatVersion}. The file is ignored, so the group waits for that process' sessionTimeout. This is expected after a rollback`,
+          )
+        : reporter.warnOnce(
+            'state-directory-unusable',
+            { stateDirectory, error: describeError(error) },
+            `Cannot keep state files in ${stateDirectory} (${describeError(error)}), so a restart after a crash waits for sessionTimeout. ${remedyFor(error)}, or set the option stateDirectory to false`,
+          ),
     )
   }
 

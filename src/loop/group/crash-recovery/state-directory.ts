@@ -5,6 +5,7 @@ import { platform } from 'node:os'
 import { join } from 'node:path'
 import { timers } from '../../../support/timing'
 import { codeOf, openFolder, userId } from './state-folder'
+import { decodeStateFile, encodeStateFile, NewerFormatError } from './state-format'
 
 /** A running member touches its files at this interval. A starting member deletes files that are `staleMs` old. */
 const renewMs = 60_000
@@ -99,7 +100,11 @@ export class StateDirectory {
       const stateFiles = names.filter(name => name.startsWith(scope) && !/\.(sock|new)$/.test(name))
       const read = ([base, kind]: string[]) => readIfDead(join(folder, base!), kind!)
       // Skip a file that cannot be read: another process may have renamed or deleted it, or it may be incomplete.
-      return (await Promise.all(stateFiles.map(name => read(name.split('.')).catch(() => [])))).flat()
+      const skip = (error: unknown) => {
+        if (error instanceof NewerFormatError) this.onError(error)
+        return []
+      }
+      return (await Promise.all(stateFiles.map(name => read(name.split('.')).catch(skip)))).flat()
     } catch (error) {
       this.onError(error)
       return []
@@ -123,7 +128,7 @@ export class StateDirectory {
       this.listener = await listen(join(folder, `${scope}-${randomBytes(4).toString('hex')}`))
     }
     const { base, inode } = this.listener
-    const text = JSON.stringify({ inode, pid: process.pid, content: this.content })
+    const text = encodeStateFile({ inode, pid: process.pid, content: this.content })
     await remove(`${base}.new`)
     await fs.writeFile(`${base}.new`, text, { flag: 'wx', mode: 0o600 })
     await fs.rename(`${base}.new`, `${base}.note`)
@@ -162,7 +167,7 @@ async function listen(base: string): Promise<Listener> {
 async function readIfDead(base: string, kind: string): Promise<DeadStateFile[]> {
   const [path, socket] = [`${base}.${kind}`, `${base}.sock`]
   if (!(await isRefused(socket)) || (await removeIfStale(path))) return []
-  const { inode, pid, content } = JSON.parse(await readOwnFile(path))
+  const { inode, pid, content } = decodeStateFile(await readOwnFile(path))
   // A copy of a socket's file refuses connections even if the process is alive. The inode tells a copy from the
   // original.
   if (inode !== (await inodeOf(socket))) return []

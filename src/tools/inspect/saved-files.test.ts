@@ -1,0 +1,51 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from '@jest/globals'
+import { root } from '../../../test/support/root'
+import { formatVersion, readRequest } from '../plan/read-request'
+import { fakeCluster, groupOf, inspect } from '../testing/fake-broker'
+import { fileWith } from '../testing/files'
+import { run } from '../testing/run'
+
+const released = (name: string) => join(root, 'test/cases/stored/739ccd12', name)
+const read = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
+
+test.each([
+  ['eager.json', '4 of 12 partitions; the minimum for the best balance is 4; 8 stay'],
+  ['eager-joined.json', '8 of 12 partitions; the minimum for the best balance is 8; 4 stay'],
+  ['hand-over.json', '8 of 12 partitions; the minimum for the best balance is 4; 4 stay'],
+  ['hand-over-joined.json', '8 of 12 partitions; the minimum for the best balance is 4; 4 stay'],
+])('%s of 739ccd12 gives the prediction that 739ccd12 gave', async (name, moves) => {
+  const replayed = await run(`inspect --replay ${released(name)} --add 1`)
+  expect(replayed).toMatchObject({ status: 0, stdout: expect.stringContaining(moves) })
+  expect(JSON.parse((await run(`plan ${released(name)}`)).stdout).metadataProblems).toEqual([])
+})
+
+test.each(['eager.json', 'hand-over.json'])('no value in %s of 739ccd12 is lost', name => {
+  const saved = JSON.parse(readFileSync(released(name), 'utf8'), (_, value) => value ?? undefined)
+  expect(JSON.parse(JSON.stringify(readRequest(read(released(name)))))).toEqual(JSON.parse(JSON.stringify(saved)))
+})
+
+// 739ccd12 ignores the fields that it does not know.
+test.each([
+  ['current', 'hand-over.json'],
+  ['joined', 'hand-over-joined.json'],
+])('--claims %s saves the fields that 739ccd12 reads, and the format', async (claims, name) => {
+  const file = fileWith('')
+  fakeCluster({ t: 1 }, groupOf({ a: { topics: ['t'], assigned: { t: [0] }, says: { version: 'v1' } } }))
+  await inspect(`--claims ${claims} --save ${file}`)
+  const [saved, old] = [read(file), read(released(name))]
+  expect(saved.formatVersion).toBe(1)
+  expect(Object.keys(saved)).toEqual(['formatVersion', ...Object.keys(old)])
+  expect(Object.keys(saved.members[0])).toEqual(Object.keys(old.members[0]))
+  expect(await run(`inspect --replay ${file}`)).toMatchObject({ status: 0 })
+})
+
+test.each(['plan', 'inspect --replay'])('%s asks for an upgrade if the format is newer', async command => {
+  const file = fileWith(JSON.stringify({ groups: [], formatVersion: formatVersion + 1 }))
+  const { status, stdout, stderr } = await run(`${command} ${file}`)
+  expect([status, stdout + stderr]).toEqual([
+    2,
+    expect.stringMatching(/has format \d.*upgrade kafkajs-sticky-assignor/),
+  ])
+})
