@@ -31,11 +31,13 @@ const both = certificate + otherCertificate
 
 test.each<[string, string | Buffer]>([
   ['a byte order mark and CRLF', `\ufeff${both.replaceAll('\n', '\r\n')}`],
+  ['CR', both.replaceAll('\n', '\r')],
+  ['indentation', both.replace(/^(?=.)/gm, '  ')],
   ['no line break between or after them', certificate.trim() + otherCertificate.trim()],
   ['remarks in Windows-1252', Buffer.from(`friendlyName: Büro\n${both}`, 'latin1')],
   ['a key', privateKey + both],
 ])('reads the certificates of a file with %s', async (_, content) => {
-  expect((await readCertificates(fileWith(content), 'ca')).replaceAll('\r', '')).toBe(both)
+  expect(await readCertificates(fileWith(content), 'ca')).toBe(both)
 })
 
 test('reads a key that follows its certificate, and an encrypted one with its passphrase', async () => {

@@ -37,7 +37,9 @@ export function isCertificate(pem: unknown): boolean {
 
 /** Returns the file's PEM blocks of one kind, each with the text that follows it. */
 async function readBlocks(path: string, name: string, kind: 'certificate' | 'private key'): Promise<string[]> {
-  const text = new TextDecoder().decode(await readInputFile(path, name, maxPemBytes))
+  const saved = new TextDecoder().decode(await readInputFile(path, name, maxPemBytes))
+  // OpenSSL takes neither carriage returns as line ends, nor the indentation of a text that was copied from YAML.
+  const text = saved.replace(/(?:\r\n?|\n)[ \t]*/g, '\n')
   if (!text.trim()) throw invalid(name, 'the file is empty')
   const begin = `-----BEGIN (?:\\w+ )?${kind.toUpperCase()}-----`
   const blocks = text.split(/(?=-----BEGIN )/).filter(block => block.match(`^${begin}`))
