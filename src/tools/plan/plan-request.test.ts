@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { encodeStickyUserData, encodeSubscription } from '../../protocol'
-import { planFromJson } from './plan-request'
+import { maxReasons, planFromJson } from './plan-request'
 
 const plan = (strategy: string, t: unknown, ...members: object[]) => planFromJson({ strategy, topics: { t }, members })
 const topics = ['t']
@@ -92,7 +92,7 @@ const withMember = (changes: object) => request({ members: [{ ...A, ...changes }
 test.each<[string, unknown[]]>([
   ['request', [null, [], 7, '{"strategy":', '']],
   ['strategy', [{}, request({ strategy: 'stickier' }), request({ strategy: 'constructor' })]],
-  ['reasons', [request({ reasons: 1 })]],
+  ['reasons', [request({ reasons: 1 }), request({ reasons: true, topics: { t: maxReasons + 1 } })]],
   ['topics', [undefined, []].map(topics => request({ topics }))],
   ['topics.t', [-1, 1.5, 1e15].map(t => request({ topics: { t } }))],
   ['topics["a b"]', [request({ topics: { 'a b': '3' } })]],

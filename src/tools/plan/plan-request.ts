@@ -1,9 +1,13 @@
 import { partitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import type { PartitionList } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
+import { fieldError } from '../fields'
 import { fewestMoves, planAny } from '../strategies'
 import { parseRequest } from './parse-request'
 import { type DryRunRequest, readRequest } from './read-request'
+
+/** Ten million lines of reasons would not fit into one string. */
+export const maxReasons = 1_000_000
 
 export type PlanAnswer = ReturnType<typeof responseTo>
 
@@ -20,6 +24,9 @@ export function responseTo(request: DryRunRequest, leftBy?: (partition: string) 
   const plan = planAny(request)
   const planMs = Math.round((performance.now() - start) * 1000) / 1000
   const { strategy, members, partitions, handOver, changes, ...figures } = plan.report
+  const moves = figures.moved + figures.withheld
+  if (request.reasons && moves > maxReasons)
+    throw fieldError('reasons', `the plan has ${moves} moves, and the limit for explaining them is ${maxReasons}`)
   const shares = (listsOf: (memberId: string) => readonly PartitionList[]) =>
     plan.memberIds.map(id => [id, partitionsByTopic(canonicalPartitions(listsOf(id)))] as const)
   // `Object.fromEntries` also copes with a member named `__proto__`.
