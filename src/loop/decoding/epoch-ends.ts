@@ -2,6 +2,7 @@ import { errorCodes } from '../../cluster/codes'
 import type { Broker, EpochEndsResponse } from '../../cluster/requests'
 import type { ConnectionPool, KafkaJSBroker } from '../../kafkajs/internals'
 import { Writer } from '../../protocol/writer'
+import { offers, requestOf } from './own-requests'
 import { fieldsOf } from './response-fields'
 
 /** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */
@@ -23,9 +24,8 @@ const usualCodes: readonly number[] = [
 ]
 
 /** Implements the request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks, for a connected broker. */
-export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): Broker['offsetForLeaderEpoch'] {
-  const { minVersion = 0, maxVersion = 0 } = versions?.[api.apiKey] ?? {}
-  if (minVersion > api.apiVersion || maxVersion < api.apiVersion) return () => Promise.reject(notOffered())
+export function epochEndsOf(broker: KafkaJSBroker, pool: ConnectionPool): Broker['offsetForLeaderEpoch'] {
+  if (!offers(broker, api)) return () => Promise.reject(notOffered())
   return async ({ topics }) => {
     const writer = new Writer()
     writer.int32(consumerReplicaId)
@@ -36,9 +36,7 @@ export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): 
       for (const { partition, epoch } of partitions)
         for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
     }
-    const buffer = Buffer.from(writer.written)
-    // These two properties are all that kafkajs reads of an instance of its `Encoder`.
-    const request = { ...api, encode: async () => ({ buf: buffer, buffer }) }
+    const request = requestOf(api, writer)
     return (await pool.send({ request, response: { decode, parse }, logResponseError: false })) as EpochEndsResponse
   }
 }

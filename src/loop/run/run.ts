@@ -105,6 +105,8 @@ export class Run {
     if (this.ending) return
     this.listener.started()
     loop.start()
+    // kafkajs' metadata lack the leader epochs.
+    if (!isConnected) void group.cluster.refresh()
     this.rebalanceEvents.started()
   }
 

@@ -6,6 +6,7 @@ import type { Step } from '../../kafkajs/steps'
 import type { InBackground } from '../../support/background'
 import { now, timers } from '../../support/timing'
 import { epochEndsOf } from '../decoding/epoch-ends'
+import { withLeaderEpochs } from '../decoding/leader-epochs'
 import { adapt, keepMemberId, withOptions } from './request-adapters'
 import type { WrongBrokerSeries } from './wrong-broker'
 
@@ -232,7 +233,8 @@ export class Socket {
     }))
     const connection = connectionPool.pool[0]!
     this.muteAuthentication(connection)
-    connectionPool.send = request => connection.send(adapt(request)).then(this.notePartitionErrors, keepMemberId)
+    connectionPool.send = request =>
+      connection.send(adapt(withLeaderEpochs(request, broker))).then(this.notePartitionErrors, keepMemberId)
     this.connection = connection
     const broker = cluster.brokerPool.createBroker({
       logger: cluster.rootLogger,

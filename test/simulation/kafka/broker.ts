@@ -7,6 +7,8 @@ export interface MetadataImage {
   coordinator: number
   /** For each topic, the leaders of its partitions. */
   topics: Map<string, number[]>
+  /** For each topic, the leader epochs of its partitions. */
+  epochs: Map<string, number[]>
 }
 
 export class Broker extends Server {
@@ -19,7 +21,7 @@ export class Broker extends Server {
   /** The event that ends a clean shutdown. */
   shutdownTimer?: ClockEvent
   /** This broker's copy of the cluster metadata, which can be out of date. `Cluster.publish` updates it. */
-  image: MetadataImage = { version: 0, alive: [], coordinator: -1, topics: new Map() }
+  image: MetadataImage = { version: 0, alive: [], coordinator: -1, topics: new Map(), epochs: new Map() }
   readonly host: string
   readonly port = 9092
   constructor(

@@ -14,6 +14,8 @@ export class Partition extends Log {
   readonly key: string
   /** Every replica has the log at least up to this offset. */
   synced = 0
+  /** The brokers that no longer replicate the partition, each with the end of its log. */
+  readonly stuckAt = new Map<number, number>()
   /** `lag` is how many ms the followers are behind the leader. */
   constructor(
     readonly topic: string,
@@ -71,6 +73,8 @@ export class Cluster {
   noReplicaError = errors.notLeader
   /** Whether brokers respond to a Fetch at once, whatever its `maxWait`. */
   ignoresMaxWait = false
+  /** By API, the highest version that brokers offer, if that is lower than in protocol.ts. */
+  maxVersions: Partial<Record<ApiName, number>> = {}
   /** Whether brokers offer OffsetForLeaderEpoch, as Kafka does since 2.3. */
   knowsEpochs = true
   /** Replaces fields of each partition in the responses to OffsetForLeaderEpoch. */
@@ -125,9 +129,22 @@ export class Cluster {
     return leader === broker.id && partition.leader === broker.id ? 0 : errors.notLeader
   }
 
+  /** The error code with which `broker` rejects a request that names another leader epoch than its own (KIP-320). */
+  epochError(broker: Broker, topic: string, id: number, epoch: number) {
+    const own = broker.image.epochs.get(topic)?.[id] ?? epoch
+    if (epoch < 0 || epoch === own) return 0
+    return epoch < own ? errors.fencedLeaderEpoch : errors.unknownLeaderEpoch
+  }
+
   /** The error code with which `broker` rejects a request for the group coordinator, or 0 if it serves it. */
   groupError(broker: Broker) {
     return this.coordinator === broker.id ? this.refusals.group : errors.notCoordinator
+  }
+
+  /** Whether a transaction has sent an offset for the partition, and is open or has no markers yet. */
+  isInTransaction(topic: string, id: number) {
+    const pending = [...this.transactions.values(), ...this.group.offsets.unmarked].flat()
+    return pending.some(each => each.topic === topic && each.partitions.some(({ partition }) => partition === id))
   }
 
   grow(topic: string, count: number) {
@@ -156,6 +173,7 @@ export class Cluster {
       alive: this.brokers.filter(b => !b.fenced).map(b => b.id),
       coordinator: this.coordinator,
       topics: new Map([...this.topics].map(([name, list]) => [name, list.map(p => p.leader)])),
+      epochs: new Map([...this.topics].map(([name, list]) => [name, list.map(p => p.epoch)])),
     }
     for (const broker of this.brokers) {
       const deliver = () => {
@@ -180,8 +198,9 @@ export class Cluster {
   }
 
   /** The log end offset at `broker` (an id). A follower trails the leader by `lag` ms, but is never below `synced`. */
-  endAt({ leader, lag, batches, end, synced }: Partition, broker: number) {
+  endAt({ leader, lag, batches, end, synced, stuckAt }: Partition, broker: number) {
     if (broker === leader) return end
+    if (stuckAt.has(broker)) return stuckAt.get(broker)!
     const last = batches.findLast(({ at }) => at + lag <= this.clock.now)
     return Math.max(synced, last ? last.base + last.count : 0)
   }

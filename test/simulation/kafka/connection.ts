@@ -6,13 +6,17 @@ import { type ApiName, errorName, requests, responses } from './protocol'
 import { handlers } from './requests'
 
 const requestHeader = { key: int16, version: int16, correlationId: int32, clientId: string, body: raw }
+const responseHeader = { size: int32, id: int32 }
 const apis = Object.entries(requests).map(([name, api]) => ({ ...api, name: name as ApiName }))
 
 export function decodeRequest(frame: Buffer) {
   const { key, version, correlationId, clientId, body } = decode(requestHeader, frame.subarray(4))
-  const api = apis.find(api => api.key === key && api.version === version)
+  const api = apis.find(api => api.key === key && api.version <= version && version <= api.max)
   if (!api) throw new Error(`the simulated broker has no API ${key} in version ${version}`)
-  return { api, correlationId, clientId, request: decode(api.schema, body) }
+  const format = { version, isFlexible: version >= api.flexibleSince }
+  // A flexible header ends with the number of its tagged fields.
+  const request = decode(api.schema, body.subarray(Number(format.isFlexible)), format)
+  return { api, format, correlationId, clientId, request }
 }
 
 /** The broker's end of a connection. As in Kafka, a request is read only after the previous one has its response. */
@@ -37,7 +41,7 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
 
   function handle({ bytes, sentAt }: Written) {
     busy = true
-    const { api, correlationId: id, clientId, request } = decodeRequest(bytes)
+    const { api, format, correlationId: id, clientId, request } = decodeRequest(bytes)
     const log = (text: string, error?: number) => {
       const result = error === undefined ? '' : ` = ${errorName(error)}`
       cluster.log(`b${broker.id} < ${link.process.name} ${api.name} ${text}${result}`)
@@ -50,7 +54,10 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
       cluster.onExchange?.({ ...exchange, response } as Exchange)
       if (peer.closed) return
       if (loss) return link.lose(loss)
-      const frame = encode({ size: int32, id: int32, response: responses[api.name] }, { id, response })
+      const frame = Buffer.concat([
+        encode(responseHeader, { id }, format),
+        encode(responses[api.name], response, format),
+      ])
       frame.writeInt32BE(frame.length - 4)
       link.respond(frame)
       next()

@@ -46,7 +46,7 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
   }
 
   /** Returns one partition's part of the response. `size` is the number of record bytes already in the response. */
-  function read(topic: string, { partition: id, offset, maxBytes }: Wanted, size: number) {
+  function read(topic: string, { partition: id, leaderEpoch, offset, maxBytes }: Wanted, size: number) {
     const refused = cluster.refusals.fetch || cluster.leaderError(broker, topic, id)
     const partition = cluster.partition(topic, id)
     if (!partition) return { error: refused }
@@ -54,6 +54,8 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
     // partition returns records instead of NOT_LEADER_OR_FOLLOWER.
     const mayServe = refused === errors.notLeader && partition.replicas.includes(broker.id)
     if (refused && !mayServe) return { error: refused === errors.notLeader ? cluster.noReplicaError : refused }
+    const error = cluster.epochError(broker, topic, id, leaderEpoch)
+    if (error) return { error }
     const end = cluster.endAt(partition, broker.id)
     if (offset > end || offset < partition.start) return { end, error: errors.offsetOutOfRange }
     const nearer = refused || !rack || rack === broker.rack ? [] : cluster.liveBrokers().filter(b => b.rack === rack)

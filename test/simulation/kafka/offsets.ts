@@ -8,6 +8,8 @@ export class Offsets {
   incompleteUntil = -1
   /** How long after a transaction's commit its markers are written. Until then, OffsetFetch gets the older offsets. */
   markerMs = 0
+  /** The offsets of committed transactions whose markers are not written yet. */
+  readonly unmarked = new Set<TopicOffsets[]>()
   /** Is told where a new reader would start now. Without `memberId`, no member has committed that offset. */
   onChange?: (record: RecordAt, memberId?: string) => void
   /** Is told each committed offset that a member has asked for. */
@@ -32,7 +34,11 @@ export class Offsets {
 
   /** Stores the offsets of a committed transaction, once its markers are written. */
   commitTransaction(topics: TopicOffsets[], memberId: string) {
-    this.clock.at(this.clock.now + this.markerMs, null, 34, () => this.commit(topics, memberId))
+    this.unmarked.add(topics)
+    this.clock.at(this.clock.now + this.markerMs, null, 34, () => {
+      this.unmarked.delete(topics)
+      this.commit(topics, memberId)
+    })
   }
 
   /** Undoes each partition's last commit if it is under `ms` old, as if the coordinator died before replicating it. */

@@ -1,7 +1,25 @@
 // The Kafka APIs that the simulated brokers support, as schemas for codec.ts. Source: https://kafka.apache.org/protocol
-import { bytes, type Decoded, decode, type Encodable, int8, int16, int32, int64, nullableString, string } from './codec'
+import {
+  bytes,
+  type Decoded,
+  decode,
+  type Encodable,
+  int8,
+  int16,
+  int32,
+  int64,
+  nullableString,
+  since,
+  string,
+} from './codec'
 
-const api = <Schema>(key: number, version: number, schema: Schema) => ({ key, version, schema })
+/** `version` is the lowest that the brokers offer, and `max` the highest. From `flexibleSince` on, see `Format`. */
+const api = <Schema>(
+  key: number,
+  version: number,
+  schema: Schema,
+  { max = version, flexibleSince = Infinity } = {},
+) => ({ key, version, max, flexibleSince, schema })
 const byTopic = <Fields>(fields: Fields) => [{ topic: string, partitions: [{ partition: int32, ...fields }] }]
 const partitionIds = [{ topic: string, partitions: [int32] }]
 const status = { throttleMs: int32, error: int16 }
@@ -11,7 +29,15 @@ const groupMember = { groupId: string, generation: int32, ...memberIds }
 const producer = { producerId: int64, producerEpoch: int16 }
 const committed = { offset: int64, metadata: string }
 const commitResponse = { throttleMs: int32, topics: byTopic({ error: int16 }) }
-const partitionMetadata = { error: int16, id: int32, leader: int32, replicas: [int32], isr: [int32], offline: [int32] }
+const partitionMetadata = {
+  error: int16,
+  id: int32,
+  leader: int32,
+  epoch: since(7, int32),
+  replicas: [int32],
+  isr: [int32],
+  offline: [int32],
+}
 const describedMember = { id: string, clientId: string, host: string, metadata: bytes, assignment: bytes }
 
 /** The key, version and request of each API. A schema omits the trailing fields that the simulated brokers ignore. */
@@ -19,7 +45,8 @@ export const requests = {
   ApiVersions: api(18, 2, {}),
   SaslHandshake: api(17, 1, { mechanism: string }),
   SaslAuthenticate: api(36, 1, {}),
-  Metadata: api(3, 5, { topics: [string] }),
+  // Version 9 tells a client that the epochs can be trusted. No client here sends more than 7.
+  Metadata: api(3, 6, { topics: [string] }, { max: 9, flexibleSince: 9 }),
   ListOffsets: api(2, 2, { replica: int32, readCommitted: int8, topics: byTopic({ timestamp: int64 }) }),
   OffsetForLeaderEpoch: api(23, 3, { replica: int32, topics: byTopic({ currentEpoch: int32, epoch: int32 }) }),
   Fetch: api(1, 11, {
@@ -48,7 +75,12 @@ export const requests = {
   LeaveGroup: api(13, 3, { groupId: string, members: [memberIds] }),
   DescribeGroups: api(15, 2, {}),
   OffsetCommit: api(8, 5, { groupId: string, generation: int32, memberId: string, topics: byTopic(committed) }),
-  OffsetFetch: api(9, 4, { groupId: string, topics: partitionIds }),
+  OffsetFetch: api(
+    9,
+    4,
+    { groupId: string, topics: partitionIds, requireStable: since(7, int8) },
+    { max: 7, flexibleSince: 6 },
+  ),
   InitProducerId: api(22, 1, {}),
   AddOffsetsToTxn: api(25, 1, {}),
   TxnOffsetCommit: api(28, 1, { id: string, groupId: string, ...producer, topics: byTopic(committed) }),
@@ -101,7 +133,11 @@ export const responses = {
     groups: [{ error: int16, id: string, state: string, type: string, protocol: string, members: [describedMember] }],
   },
   OffsetCommit: commitResponse,
-  OffsetFetch: { throttleMs: int32, topics: byTopic({ ...committed, error: int16 }), error: int16 },
+  OffsetFetch: {
+    throttleMs: int32,
+    topics: byTopic({ offset: int64, epoch: since(5, int32), metadata: string, error: int16 }),
+    error: int16,
+  },
   InitProducerId: { ...status, ...producer },
   AddOffsetsToTxn: status,
   TxnOffsetCommit: commitResponse,
@@ -119,6 +155,7 @@ export const noBytes: Buffer = Buffer.alloc(0)
 
 export const errors = {
   offsetOutOfRange: 1,
+  corruptMessage: 2,
   unknownTopicOrPartition: 3,
   leaderNotAvailable: 5,
   notLeader: 6,
@@ -135,8 +172,11 @@ export const errors = {
   topicAuthorizationFailed: 29,
   groupAuthorizationFailed: 30,
   saslAuthenticationFailed: 58,
+  fencedLeaderEpoch: 74,
+  unknownLeaderEpoch: 75,
   memberIdRequired: 79,
   fencedInstanceId: 82,
+  unstableOffsetCommit: 88,
 }
 export const errorName = (code: number) =>
   code ? (Object.entries(errors).find(([, each]) => each === code)?.[0] ?? code) : 'ok'

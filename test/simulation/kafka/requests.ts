@@ -11,7 +11,6 @@ const stateNames = {
   completing: 'CompletingRebalance',
   stable: 'Stable',
 }
-const versionRanges = Object.values(requests).map(({ key, version }) => ({ key, min: version, max: version }))
 
 const mapPartitions = <In, Out>(
   topics: { topic: string; partitions: In[] }[],
@@ -22,9 +21,14 @@ const coordinatorError = (cluster: Cluster, broker: Broker) =>
 
 /** Each handler gets the decoded request and a context from connection.ts, and calls its `respond`, now or later. */
 export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Context<Name>) => void } = {
-  ApiVersions(_, { cluster: { knowsEpochs, describesGroups }, respond }) {
+  ApiVersions(_, { cluster: { knowsEpochs, describesGroups, maxVersions }, respond }) {
     const lacking = [!knowsEpochs && requests.OffsetForLeaderEpoch.key, !describesGroups && requests.DescribeGroups.key]
-    respond({ apis: versionRanges.filter(({ key }) => !lacking.includes(key)) })
+    const apis = Object.entries(requests).map(([name, { key, version, max }]) => ({
+      key,
+      min: version,
+      max: maxVersions[name as ApiName] ?? max,
+    }))
+    respond({ apis: apis.filter(({ key }) => !lacking.includes(key)) })
   },
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
 
@@ -47,7 +51,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
         const isr = replicas.filter(b => alive.includes(b))
         const offline = replicas.filter(b => !alive.includes(b))
         const error = alive.includes(leader) ? 0 : errors.leaderNotAvailable
-        return { error, id, leader: error ? -1 : leader, replicas, isr, offline }
+        const epoch = broker.image.epochs.get(topic)?.[id]
+        return { error, id, leader: error ? -1 : leader, epoch, replicas, isr, offline }
       })
       return { error: partitions ? 0 : errors.unknownTopicOrPartition, topic, partitions }
     })
@@ -148,7 +153,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
   },
 
-  OffsetFetch({ topics }, { broker, cluster, link, log, respond }) {
+  OffsetFetch({ topics, requireStable }, { broker, cluster, link, log, respond }) {
     const { group, random, clock } = cluster
     const error = coordinatorError(cluster, broker)
     if (clock.now < group.offsets.incompleteUntil)
@@ -157,6 +162,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
         .filter(t => t.partitions.length > 0)
     log(topics.map(t => `${t.topic} ${t.partitions}`).join(' '), error)
     const committed = (topic: string, partition: number) => {
+      if (requireStable && cluster.isInTransaction(topic, partition))
+        return { partition, offset: -1, metadata: '', error: errors.unstableOffsetCommit }
       const offset = group.offsets.get(`${topic}-${partition}`)
       group.offsets.onFetch?.({ topic, partition, offset }, link.process.name)
       return { partition, offset, metadata: '' }

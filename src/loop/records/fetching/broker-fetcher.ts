@@ -222,6 +222,8 @@ export class BrokerFetcher {
     const current = () => (this.isClosed ? [] : states.filter(isCurrent))
     const topics = byTopic(states, ({ partition, buffer }) => ({
       partition: partition.id,
+      // Without the epoch, a former leader would go on serving this consumer, even if it no longer gets new records.
+      currentLeaderEpoch: cluster.partitions(partition.topic)[partition.id]?.leaderEpoch ?? -1,
       fetchOffset: String(buffer.fetchOffset),
       maxBytes: service.maxBytesPerPartition,
     }))
