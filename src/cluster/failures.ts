@@ -103,6 +103,9 @@ export const isUnauthorized = (error: unknown): boolean => String(typeOf(error))
 
 export const isRebalancing = (error: unknown): boolean => typeOf(error) === 'REBALANCE_IN_PROGRESS'
 
+/** Whether a transaction has sent an offset for the partition, and is open or has no markers yet (KIP-447). */
+export const isUnstable = (error: unknown): boolean => typeOf(error) === 'UNSTABLE_OFFSET_COMMIT'
+
 /** Whether the member needs a new member id. ILLEGAL_GENERATION does not count: the id stays valid (KAFKA-13419). */
 export const isUnknownMember = (error: unknown): boolean => typeOf(error) === 'UNKNOWN_MEMBER_ID'
 

@@ -20,6 +20,16 @@ export class Writer {
     this.view = new DataView(larger.buffer)
   }
 
+  boolean(value: boolean): void {
+    this.unsignedVarint(Number(value))
+  }
+
+  unsignedVarint(value: number): void {
+    this.makeRoom(1)
+    this.bytes[this.offset++] = value < 0x80 ? value : (value & 0x7f) | 0x80
+    if (value >= 0x80) this.unsignedVarint(value >>> 7)
+  }
+
   int16(value: number): void {
     this.makeRoom(2)
     this.view.setInt16(this.offset, value)
@@ -49,6 +59,13 @@ export class Writer {
     this.offset += length
   }
 
+  /** A string of a flexible version (KIP-482). */
+  compactString(value: string): void {
+    const bytes = utf8.encode(value)
+    this.unsignedVarint(bytes.length + 1)
+    this.raw(bytes)
+  }
+
   nullableString(value: string | null): void {
     if (value === null) this.int16(-1)
     else this.string(value)
@@ -56,7 +73,10 @@ export class Writer {
 
   nullableBytes(value: Uint8Array | null): void {
     this.int32(value?.length ?? -1)
-    if (!value) return
+    if (value) this.raw(value)
+  }
+
+  private raw(value: Uint8Array): void {
     this.makeRoom(value.length)
     this.bytes.set(value, this.offset)
     this.offset += value.length

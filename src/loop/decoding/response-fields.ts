@@ -14,3 +14,27 @@ export function fieldsOf(bytes: Buffer) {
   const array = <Item>(item: () => Item): Item[] => Array.from({ length: Math.max(0, int32()) }, item)
   return { skip, int16, int32, int64, slice, string, array }
 }
+
+/** Like `fieldsOf`, for a flexible version of a response, which has compact lengths and tagged fields (KIP-482). */
+export function flexibleFieldsOf(bytes: Buffer) {
+  const { skip, int16, int32, int64, slice } = fieldsOf(bytes)
+  const unsignedVarint = (): number => {
+    const byte = bytes.readUInt8(skip(1))
+    return byte < 0x80 ? byte : byte - 0x80 + 0x80 * unsignedVarint()
+  }
+  const string = () => slice(unsignedVarint() - 1).toString()
+  const skipTags = () => {
+    for (let left = unsignedVarint(); left > 0; left--) {
+      unsignedVarint()
+      skip(unsignedVarint())
+    }
+  }
+  /** Reads an array whose items each end with tagged fields. */
+  const structs = <Item>(read: () => Item): Item[] =>
+    Array.from({ length: unsignedVarint() - 1 }, () => {
+      const item = read()
+      skipTags()
+      return item
+    })
+  return { int16, int32, int64, string, structs, skipTags }
+}

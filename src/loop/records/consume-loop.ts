@@ -118,6 +118,7 @@ export class ConsumeLoop implements PartitionConsumer {
       service.takeTransactionOffset(partition)
       this.run.partitions.set(partition.name, new PartitionState(partition, service))
     }
+    this.lookups.ownTransactions.roundEnded(this.run.partitions)
     this.commits.roundEnded()
     this.seeks.roundEnded(partitions)
     this.retries.forgiveAll()
@@ -139,6 +140,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.run.partitions.delete(name)
       // Free the buffer now. The service may still hold a handler's payload, whose functions keep `state` in memory.
       state.cursor.abandoned()
+      this.lookups.ownTransactions.drop(state)
       this.seeks.drop(state)
       this.commits.drop(state)
       this.retries.endStreak(state)

@@ -7,6 +7,7 @@ import type { InBackground } from '../../support/background'
 import { now, timers } from '../../support/timing'
 import { epochEndsOf } from '../decoding/epoch-ends'
 import { withLeaderEpochs } from '../decoding/leader-epochs'
+import { withStableOffsets } from '../decoding/stable-offsets'
 import { adapt, keepMemberId, withOptions } from './request-adapters'
 import type { WrongBrokerSeries } from './wrong-broker'
 
@@ -248,6 +249,7 @@ export class Socket {
     this.ownersBroker = withOptions(broker, this.owner.options)
     broker.issuesMemberIds = (broker.versions?.[joinGroup.apiKey]?.maxVersion ?? 0) >= joinGroup.issuesIdsSince
     broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
+    broker.offsetFetch = withStableOffsets(broker)
     return broker
   }
 }

@@ -1,3 +1,4 @@
+import { isUnstable } from '../../../cluster/failures'
 import type { Partition } from '../../group/partitions'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
@@ -105,6 +106,7 @@ export class Obstacles {
         reason: 'it was assigned during handOver() with an old seek() pending: call disconnect(), or seek() again',
       }
     if (state.awaitsEvents) return { reason: 'its GROUP_JOIN event waits for the handlers of other partitions' }
+    if (isUnstable(error)) return { reason: 'a transaction that has sent an offset for it has not ended' }
     if (lookup === 'committed' || lookup === 'rewind') return { reason: 'its committed offset cannot be read', error }
     if ((buffer.isEmpty || lookup) && broker === undefined) return { reason: 'it has no leader' }
     if ((buffer.isEmpty && error) || lookup) return { reason: `it cannot be fetched from broker ${broker}`, error }

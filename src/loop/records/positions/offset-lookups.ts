@@ -1,5 +1,6 @@
 import { byName, byTopic } from '../../../cluster/by-topic'
 import { isolationLevels } from '../../../cluster/codes'
+import { isUnstable } from '../../../cluster/failures'
 import type { Address } from '../../../cluster/requests'
 import { groupBy } from '../../../support/lists'
 import { now, whileOverdue } from '../../../support/timing'
@@ -10,6 +11,7 @@ import type { RunState } from '../state'
 import type { Lookup, LookupTarget } from './cursor'
 import { known } from './known-log'
 import { lookupOverdueMs, offsetOf } from './offset-responses'
+import { OwnTransactions } from './own-transactions'
 import type { PositionValidation } from './position-validation'
 import type { Rewinds } from './rewinds'
 import type { Starts } from './starts'
@@ -19,10 +21,19 @@ const earliest = -2
 const latest = -1
 
 /**
+ * Why the committed offset is read. Only a `start` waits for pending transactions.
+ * - `early`: the start is delayed, by `onPartitionsAssigned` or a transaction, and may need the log's present end.
+ * - `own-start`, `rewind`: the service's own transaction may be open (see `OwnTransactions`).
+ */
+type Purpose = 'start' | 'early' | 'own-start' | 'rewind'
+
+/**
  * Sends the offset lookups that partitions wait for (see `Cursor`): OffsetFetch to the coordinator, and ListOffsets to
  * the partitions' leaders. Each result goes to the class that needs it: `Starts`, `Rewinds` or `PositionValidation`.
  */
 export class OffsetLookups {
+  readonly ownTransactions = new OwnTransactions()
+
   constructor(
     private readonly run: RunState,
     private readonly retries: Retries,
@@ -90,19 +101,29 @@ export class OffsetLookups {
     this.run.wake()
   }
 
+  private purposeOf(state: PartitionState): Purpose {
+    if (state.cursor.lookup === 'rewind') return 'rewind'
+    if (state.partition.phase === 'waiting') return 'early'
+    if (isUnstable(state.backoff.error) && this.starts.needsLogEnd(state)) return 'early'
+    return this.ownTransactions.mayBeOpen(state) ? 'own-start' : 'start'
+  }
+
   private async fetchCommitted(states: readonly PartitionState[]) {
     const { coordinator } = this.run
-    const topics = byTopic(states, ({ partition }) => ({ partition: partition.id }))
-    const waiting = new Set(states.filter(({ partition }) => partition.phase === 'waiting'))
-    const results = byName(
-      await coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics })),
-    )
+    const purposes = new Map(states.map(state => [state, this.purposeOf(state)]))
+    const requests = [...groupBy(states, state => purposes.get(state) === 'start')].map(([requireStable, some]) => {
+      const topics = byTopic(some, ({ partition }) => ({ partition: partition.id }))
+      return coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics, requireStable }))
+    })
+    const results = byName({ responses: (await Promise.all(requests)).flatMap(({ responses }) => responses) })
     return (state: PartitionState) => {
       const committed = offsetOrNull(offsetOf(results, state))
+      const purpose = purposes.get(state)
       state.backoff.succeeded()
-      if (state.cursor.lookup === 'rewind') this.rewinds.committedFound(state, committed)
-      else if (waiting.has(state)) this.starts.committedFoundEarly(state, committed)
-      else this.starts.committedFound(state, committed)
+      if (purpose === 'rewind') this.rewinds.committedFound(state, committed)
+      else if (purpose === 'early') this.starts.committedFoundEarly(state, committed)
+      else if (purpose === 'start' || this.ownTransactions.isConfirmedBy(state, committed))
+        this.starts.committedFound(state, committed)
     }
   }
 
