@@ -32,6 +32,8 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
   // Node's TLS error codes for a certificate that the client or the broker rejects.
   [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\w*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
   [/KafkaJS(Connection|RequestTimeout|LockTimeout)|ILLEGAL_SASL_STATE/, 'unreachable'],
+  // kafkajs marks this error as retriable, but a damaged log does not heal. kafkajs' retrier still gives it some retries.
+  [/\bCORRUPT_MESSAGE\b/, 'fatal'],
   // The process is out of file descriptors or memory. kafkajs then fails to load the code of a request on first use.
   [/\b(EMFILE|ENFILE|ENOMEM)\b/, 'retriable'],
   // UNKNOWN can be temporary: the coordinator responds with it when a write to `__consumer_offsets` has failed.
@@ -147,3 +149,6 @@ export const connectionClosed = (message: string): Error =>
 
 /** Creates an error that `kindOf` classifies as `retriable`, so that the request is retried after a back-off. */
 export const retriableError = (message: string): Error => Object.assign(new Error(message), { retriable: true })
+
+/** Stands for a Fetch response without records, with which a broker enforces a quota. It is no failure of the request. */
+export const quotaExceeded = Object.freeze(retriableError('The client exceeds its quota'))

@@ -71,6 +71,8 @@ export class Cluster {
   distortFetch?: ((partition: FetchedPartition, broker: Broker) => FetchedPartition | null) | undefined
   /** The error of a Fetch at a broker that has no replica of the partition. Kafka 2.4 gives REPLICA_NOT_AVAILABLE. */
   noReplicaError = errors.notLeader
+  /** If positive, the client exceeds its quota: a Fetch gets no partition, and this throttle time (KIP-219). */
+  fetchThrottleMs = 0
   /** Whether brokers respond to a Fetch at once, whatever its `maxWait`. */
   ignoresMaxWait = false
   /** By API, the highest version that brokers offer, if that is lower than in protocol.ts. */

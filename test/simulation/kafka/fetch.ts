@@ -70,6 +70,7 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
   function complete() {
     cluster.delayedFetches.delete(pending)
     cluster.clock.cancel(timer)
+    if (cluster.fetchThrottleMs > 0) return respond({ throttleMs: cluster.fetchThrottleMs })
     if (cluster.logsFetches) {
       const parts = topics.flatMap(t =>
         t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}: ${p.records.length}`),

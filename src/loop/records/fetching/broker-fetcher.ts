@@ -1,7 +1,7 @@
 import { byName, byTopic, errorOf } from '../../../cluster/by-topic'
 import { isolationLevels } from '../../../cluster/codes'
 import type { Connection } from '../../../cluster/connection'
-import { retriableError, typeOf } from '../../../cluster/failures'
+import { quotaExceeded, retriableError, typeOf } from '../../../cluster/failures'
 import type { Address, FetchedPartition } from '../../../cluster/requests'
 import { now, whileOverdue } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
@@ -29,6 +29,8 @@ export const timerErrorMs = 2
 interface FetchConnection {
   readonly connection: Connection
   inFlight: ReadonlyMap<PartitionState, bigint> | null
+  /** The throttle time of the last response, for which the next request may be held back. */
+  throttleMs: number
 }
 
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
@@ -85,8 +87,8 @@ export class BrokerFetcher {
     private readonly run: RunState,
     private readonly retries: Retries,
   ) {
-    this.main = { connection: run.cluster.connect(address), inFlight: null }
-    this.second = { connection: run.cluster.connect(address), inFlight: null }
+    this.main = { connection: run.cluster.connect(address), inFlight: null, throttleMs: 0 }
+    this.second = { connection: run.cluster.connect(address), inFlight: null, throttleMs: 0 }
     this.events = new FetchEvents(address.nodeId, run)
   }
 
@@ -236,8 +238,10 @@ export class BrokerFetcher {
           broker.fetch({ ...service.fetch, ...size, maxWaitTime: mayWait ? maxWaitTime : 0, topics }),
         'fetch',
       )
-      const timing = { dueMs: fetchOverdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: fetchOverdueMs }
-      const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
+      const dueMs = fetchOverdueMs + (this.retryAt > 0 ? 0 : maxWaitTime + via.throttleMs)
+      const fetched = await whileOverdue(response, { dueMs, everyMs: fetchOverdueMs }, () => cluster.refresh(states))
+      via.throttleMs = fetched.clientSideThrottleTime
+      const results = byName(fetched)
       const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
       this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0
@@ -249,7 +253,7 @@ export class BrokerFetcher {
         else if (result) this.received(state, result, hasRecords)
         // A broker leaves partitions out if the client exceeds its quota. That needs no back-off, but the error is
         // saved so that `status()` can show it if it lasts.
-        else state.backoff.error = errorOf(result)
+        else state.backoff.error = via.throttleMs > 0 ? quotaExceeded : errorOf(result)
       }
     } catch (error) {
       for (const state of current()) {

@@ -1,4 +1,4 @@
-import { isUnstable } from '../../../cluster/failures'
+import { isUnstable, quotaExceeded } from '../../../cluster/failures'
 import type { Partition } from '../../group/partitions'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
@@ -50,7 +50,10 @@ export class Obstacles {
     if (turn && !isFailing) return { reason: 'its handler makes no progress', progress: turn.progressAt }
     if (this.run.service.isPaused(state.partition)) return null
     const reason = state.partition.wasActivated ? 'its handler fails' : 'its onPartitionsAssigned fails'
-    const why = isFailing ? { reason, error: this.retries.errorOf(state) } : this.whyNotRead(state)
+    const error = this.retries.errorOf(state)
+    // A request's fatal error is retried like the handler's.
+    const isOfRequest = error !== null && error === state.backoff.error
+    const why = isFailing && !isOfRequest ? { reason, error } : this.whyNotRead(state)
     return why && { progress: positionOf(state), ...why }
   }
 
@@ -109,6 +112,8 @@ export class Obstacles {
     if (isUnstable(error)) return { reason: 'a transaction that has sent an offset for it has not ended' }
     if (lookup === 'committed' || lookup === 'rewind') return { reason: 'its committed offset cannot be read', error }
     if ((buffer.isEmpty || lookup) && broker === undefined) return { reason: 'it has no leader' }
+    if (buffer.isEmpty && error === quotaExceeded)
+      return { reason: `broker ${broker} throttles this client, which exceeds its quota` }
     if ((buffer.isEmpty && error) || lookup) return { reason: `it cannot be fetched from broker ${broker}`, error }
     if (buffer.isEmpty && !buffer.hasBacklog) return null
     return { reason: waitsForWorker, progress: this.lastProgressAt }
