@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { truncateSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
@@ -12,11 +13,12 @@ import { fileWith } from './testing/files'
 
 jest.setTimeout(120_000)
 
-/** Node enforces the cap on the heap. The process itself ends with status 99 if it has passed that on all memory. */
+/** Node enforces the cap on the heap. The process itself ends with status 99 if it passes the cap on all memory. */
 const [heapMiB, residentMiB] = [64, 320]
-const watch = fileWith(`process.on('exit', () => {
-  if (process.resourceUsage().maxRSS > ${residentMiB * 1024}) process.exitCode = 99
-})`)
+// `maxRSS` would not do, because on Linux a child begins with the figure of its parent.
+const watch = fileWith(`const check = () => process.memoryUsage.rss() > ${residentMiB * mebibyte} && process.exit(99)
+setInterval(check, 5).unref()
+process.on('exit', check)`)
 
 async function runCapped(commandLine: string, stdin: Iterable<Buffer> = []) {
   const node = [`--max-old-space-size=${heapMiB}`, '--require', watch, join(root, 'dist/tools/main.js')]
@@ -65,6 +67,17 @@ test.each([
 ])('%s refuses a deeply nested file', async (command, message) => {
   const file = fileWith('['.repeat(8 * mebibyte))
   expect(await runCapped(`${command} ${file}`)).toEqual({ status: 2, output: expect.stringContaining(message) })
+})
+
+test('inspect refuses a response of 700 MB from a port that is not a broker', async () => {
+  const server = createServer(socket => {
+    socket.on('error', () => {}).once('data', () => Readable.from(repeated('HTTP', 700)).pipe(socket))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const result = await runCapped(`inspect --group g --brokers 127.0.0.1:${port} --timeout 600000`)
+  server.close()
+  expect(result).toEqual({ status: 1, output: expect.stringContaining('larger than the limit of 128 MiB') })
 })
 
 test('a file may be exactly as long as its limit', async () => {

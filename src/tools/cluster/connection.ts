@@ -9,6 +9,7 @@ import { unguarded } from '../../support/background'
 import { within } from '../../support/timing'
 import { CommandError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
+import { boundedSockets } from './bounded-sockets'
 import { clusterError, timeoutAdvice } from './failure'
 
 /** Kafka's internal topic in which coordinators store the state and the committed offsets of groups. */
@@ -104,7 +105,8 @@ function clusterOf({ groupId, client }: ConnectionSettings): KafkaJSCluster {
     cluster = config.cluster
     return PartitionAssigners.roundRobin(config)
   }
-  new Kafka(client).consumer({ groupId, partitionAssigners: [capture], allowAutoTopicCreation: false })
+  const kafka = new Kafka({ ...client, socketFactory: client.socketFactory ?? boundedSockets })
+  kafka.consumer({ groupId, partitionAssigners: [capture], allowAutoTopicCreation: false })
   return cluster as KafkaJSCluster
 }
 

@@ -4,7 +4,9 @@ import { CommandError } from '../command'
 import { isAddress } from '../config-file'
 import type { ConnectionSettings } from '../connection-flags'
 import { certificateCode, errorName, kafkaErrorOf, kafkaErrorsIn } from '../error-names'
+import { mebibyte } from '../input'
 import { isCertificate } from '../pem'
+import { maxResponseBytes } from './bounded-sockets'
 
 /** An error of kafkajs or Node, with the optional fields that help to explain it to the user. */
 interface Failure extends Error {
@@ -48,6 +50,7 @@ const reasons: Record<string, string> = {
   ETIMEDOUT: timedOut,
   EHOSTUNREACH: 'no route to the host',
   ENETUNREACH: 'no route to its network',
+  EMSGSIZE: `its response is larger than the limit of ${maxResponseBytes / mebibyte} MiB: is this a port of Kafka?`,
 }
 
 /**
