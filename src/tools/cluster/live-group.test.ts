@@ -39,7 +39,14 @@ test('believes that a group is Dead only when the replicas of __consumer_offsets
   let checks = 0
   const partition = () => ({ partitionId: 0, leader: 2, replicas: [1, 2], isr: ++checks < 3 ? [2] : [1, 2] })
   jest.spyOn(Cluster.prototype, 'partitions').mockImplementation(() => [partition()])
-  expect([(await inspectJson('--timeout 20000')).error?.code, checks]).toEqual(['STICKY_ERR_NO_SUCH_GROUP', 3])
+  expect([(await inspectJson('--timeout 20000')).error?.code, checks]).toEqual(['STICKY_ERR_NO_SUCH_GROUP', 4])
+})
+
+test('doubts a group’s absence if the time runs out during a failover', async () => {
+  responding([dead], { listGroups: async () => ({ groups: [] }) })
+  const lagging = { partitionId: 0, leader: 2, replicas: [1, 2], isr: [2] }
+  jest.spyOn(Cluster.prototype, 'partitions').mockReturnValue([lagging])
+  expect((await inspectJson('--timeout 2000')).error?.message).toMatch(/^no group "g".*may be wrong.*new coordinator/)
 })
 
 test('shows a group that does not become stable in time without assignments, and predicts nothing', async () => {

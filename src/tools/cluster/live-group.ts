@@ -43,6 +43,13 @@ export function readGroup(connection: GroupConnection, extraTopics: string[], ms
 const minAttemptsIfDead = 5
 
 /**
+ * After a failover, the new coordinator reports an existing group as Dead until the replicas of __consumer_offsets have
+ * caught up. So Dead is not believed while any replica of that topic is out of sync.
+ */
+const mayBeFailingOver = (cluster: GroupConnection['cluster']): boolean =>
+  cluster.partitions(offsetsTopic).some(({ isr, replicas }) => isr.length < replicas.length)
+
+/**
  * Sends DescribeGroups. While the group is rebalancing, or may be reported as `Dead` by mistake, repeats the request
  * for up to half of the time that remains until `end`.
  */
@@ -55,11 +62,7 @@ export async function describeWhenStable(
   for (let attempts = 1; ; attempts++) {
     const { groups } = await coordinator.sendWithRetries(broker => broker.describeGroups({ groupIds }))
     const { state } = groups[0]!
-    // After a failover, the new coordinator reports an existing group as Dead until the replicas of __consumer_offsets
-    // have caught up. So Dead is not believed while any replica of that topic is out of sync.
-    const mayBeWrong = () =>
-      attempts < minAttemptsIfDead ||
-      cluster.partitions(offsetsTopic).some(({ isr, replicas }) => isr.length < replicas.length)
+    const mayBeWrong = () => attempts < minAttemptsIfDead || mayBeFailingOver(cluster)
     waitUntil ??= (performance.now() + end) / 2
     const mayChange = /Rebalance/.test(state) || (state === 'Dead' && mayBeWrong())
     if (!mayChange || performance.now() > waitUntil) return groups[0]!
@@ -68,10 +71,17 @@ export async function describeWhenStable(
   }
 }
 
+const failoverCaveat =
+  '. This may be wrong: a broker is out of sync, and a new coordinator needs time to find its groups'
+
 async function readDetails(connection: GroupConnection, description: GroupDescription, extraTopics: string[]) {
   const { coordinator } = connection
   const { groupId, state, protocol, protocolType } = description
-  if (state === 'Dead') throw await explainDeadState(connection)
+  if (state === 'Dead') {
+    const error = await explainDeadState(connection)
+    if (mayBeFailingOver(connection.cluster)) error.message += failoverCaveat
+    throw error
+  }
   if (description.members.length > 0 && protocolType !== 'consumer') throw unsupportedGroup(description)
   const notes: string[] = []
   const nameTable = new NameTable()
