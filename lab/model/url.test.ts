@@ -1,6 +1,8 @@
+import { createHash } from 'node:crypto'
 import { expect, test } from '@jest/globals'
 import { presets } from './presets'
-import { deployTo } from './scenario'
+import releasedUrls from './released-urls.json'
+import { deployTo, describeStep } from './scenario'
 import { simulate } from './simulate'
 import { decode, encode } from './url'
 
@@ -19,6 +21,36 @@ test.each(presets.filter(({ steps }) => steps.some(deployTo)))(
     expect(moves.at(-1)).toBe(Math.min(...moves))
   },
 )
+
+// Users have bookmarked these. The first release's page wrote them, and together they have every field and every verb.
+test.each(releasedUrls)('a released URL opens whole: $steps', ({ hash, steps }) => {
+  const stored = new URLSearchParams(hash.slice(1))
+  const { scenario, step } = decode(hash)
+  expect(scenario).toEqual(JSON.parse(Buffer.from(stored.get('group')!, 'base64').toString()))
+  expect([String(step), scenario.steps.map(describeStep)]).toEqual([stored.get('step'), steps])
+})
+
+// A preset's URL holds only its key and a step, so a changed scenario needs a new key.
+test.each([
+  ['deploy', '552775a1'],
+  ['deploy-surge', '53fc451d'],
+  ['deploy-no-surge', '0f2dd10a'],
+  ['one-crashes', '0565f811'],
+  ['fleet', '34b07040'],
+  ['there-and-back', 'ed729e7e'],
+  ['worked-trace', 'a02cb8de'],
+  ['idle', 'e78120da'],
+  ['own-topics', 'b7981c14'],
+  ['racks', '7f7a6710'],
+])('#preset=%s opens the scenario that it was released with', (key, digest) => {
+  const { start, steps } = decode(`#preset=${key}&step=1`).scenario
+  expect(
+    createHash('sha256')
+      .update(JSON.stringify([start, steps]))
+      .digest('hex')
+      .slice(0, 8),
+  ).toBe(digest)
+})
 
 const group = (topics: object[], steps: object[]) =>
   `#group=${btoa(JSON.stringify({ start: { topics, consumers: [] }, steps }))}`

@@ -1,6 +1,7 @@
 /** Tests the page that compares strategies in a real browser: mouse, keyboard, screen sizes and shared URLs. */
 
 import { expect, test } from '@jest/globals'
+import releasedUrls from '../../../lab/model/released-urls.json'
 import { podId } from '../../../lab/model/scenario'
 import { planFromJson } from '../../../src/tools/plan/plan-request'
 import { board, figuresOn, open, ownersOn, page, screenshot } from './browser'
@@ -96,6 +97,13 @@ test('every kind of edit becomes a step and is stored in the URL, without treati
   ])
   await button('B <b>ö</b> × 3').waitFor()
   expect(await figuresOn('sticky')).toContain('2–3')
+})
+
+test.each(releasedUrls)('draws a released URL with the steps $steps', async ({ hash, steps: titles }) => {
+  await open(hash)
+  expect(await steps()).toEqual(titles)
+  await untilAt(`Step ${hash.at(-1)} of`)
+  expect(Object.keys(await ownersOn('sticky')).length).toBeGreaterThan(0)
 })
 
 test('an invalid URL and impossible edits are rejected with a reason', async () => {
