@@ -91,6 +91,14 @@ test('the page shows a live group, counts moves as its leader does, and survives
   server.kill('SIGUSR2')
   await page.getByRole('status').waitFor({ state: 'detached', timeout: 120_000 })
 
+  server.kill('SIGSTOP')
+  await page
+    .getByRole('status')
+    .getByText(/last known picture.*server does not respond/)
+    .waitFor({ timeout: 120_000 })
+  server.kill('SIGCONT')
+  await page.getByRole('status').waitFor({ state: 'detached', timeout: 120_000 })
+
   await page.goto('about:blank')
   server.kill('SIGINT')
   expect(await once(server, 'exit')).toEqual([0, null])
