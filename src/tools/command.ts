@@ -62,6 +62,7 @@ export function parseArguments<const Options extends FlagOptions>(
 ): { values: Flags<Options>; positionals: string[] } {
   let previous: string | undefined
   let positionals = 0
+  const seen = new Set<string>()
   for (const token of parseArgs({ args, options, strict: false, tokens: true }).tokens) {
     if (token.kind === 'option-terminator') continue
     if (token.kind === 'positional') {
@@ -81,10 +82,15 @@ export function parseArguments<const Options extends FlagOptions>(
       if (token.inlineValue) throw invalidFlag(flag, 'no value')
     } else if (token.value === undefined || (!token.inlineValue && /^-./s.test(token.value)))
       throw invalidFlag(flag, `a value; write ${flag}=VALUE if it begins with a dash`)
+    if (subjects.includes(token.name) && seen.has(flag)) throw invalidFlag(flag, 'it once; run the command for each')
+    seen.add(flag)
     previous = token.name
   }
   return parseArgs({ args, options, allowPositionals: true }) as { values: Flags<Options>; positionals: string[] }
 }
+
+/** What a command acts on. With other flags, the last one counts; with these, that would silently skip some work. */
+const subjects = ['instance', 'topic']
 
 const secretFlag = 'sasl-password'
 /** Leaves out what may have a value stuck to it, such as `-psecret`, `--key:secret` or `--sasl-passwordsecret`. */

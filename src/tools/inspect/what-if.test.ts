@@ -43,6 +43,7 @@ test.each([
 test.each([
   ['--add 1=gone', 'a new member cannot read topic "gone"'],
   ['--remove a', 'it matches several members: api, api-2\\u{1b}\n'],
+  ['--remove api,x', 'to remove several members, repeat --remove\n'],
   ['--remove x', 'it matches none of api, '],
   ['--partitions t=3', 'cannot shrink to 3'],
   ['--partitions x=0', 'cannot delete topic "x"'],

@@ -106,7 +106,8 @@ function findMember(members: readonly PlanMember[], wanted: string): PlanMember 
   if (only) return only
   const why = found.length === 0 ? 'it matches none of' : 'it matches several members:'
   const ids = (found.length === 0 ? members : found).map(({ memberId }) => memberId)
-  throw impossible(`cannot remove "${wanted}": ${why} ${ids.join(', ')}`)
+  const advice = found.length === 0 && /[\s,]/.test(wanted) ? '; to remove several members, repeat --remove' : ''
+  throw impossible(`cannot remove "${wanted}": ${why} ${ids.join(', ')}${advice}`)
 }
 
 /** Sets a topic's partition count and returns a description of the change. */

@@ -54,12 +54,22 @@ export const planCommand: Command = {
 
 const blanks = [...Buffer.from('\ufeff \t\r')]
 
+/** The flags of `inspect` that are fields of a request. */
+const fieldsByFlag = new Map([
+  ['--strategy', 'strategy'],
+  ['--reasons', 'reasons'],
+  ['--even-topics', 'evenTopics'],
+])
+
 function readArguments(args: string[]) {
   try {
     const { values, positionals } = parseArguments(args, { jsonl: { type: 'boolean', default: false } }, 1)
     return { jsonl: values.jsonl, file: positionals[0] ?? '-' }
   } catch (error) {
-    if (!(error instanceof UnknownOption && Object.hasOwn(connectionFlags, error.flag.slice(2)))) throw error
+    if (!(error instanceof UnknownOption)) throw error
+    const field = fieldsByFlag.get(error.flag)
+    if (field) throw new UsageError(`plan takes no ${error.flag}; set the field "${field}" in the request`)
+    if (!Object.hasOwn(connectionFlags, error.flag.slice(2))) throw error
     const instead = 'kafkajs-sticky-assignor inspect --brokers host:port,… --group ID --reasons'
     throw new UsageError(`plan takes no ${error.flag}, as it reads no cluster. For a live group, use: ${instead}`)
   }
