@@ -39,7 +39,7 @@ export function changeBetween(before: Snapshot, after: Snapshot, earlier: LastOw
   const owners = ownersOf(after)
   const successors = new Map(
     before.members.flatMap(old => {
-      const successor = successorOf(old, before, after)
+      const successor = successorOf(old, before, after, owners)
       return successor ? [[old, successor]] : []
     }),
   )
@@ -113,9 +113,10 @@ const onlyIn = ({ members }: Snapshot, other: Snapshot) => members.filter(({ mem
 /**
  * The member to which `old` has handed all its partitions over, if any. A hand-over can begin and end between two
  * snapshots. It then shows only in that the new owner runs another version, and had no partitions before.
+ *
+ * @param owners the `ownersOf(after)`
  */
-function successorOf(old: Member, before: Snapshot, after: Snapshot): Member | undefined {
-  const owners = ownersOf(after)
+function successorOf(old: Member, before: Snapshot, after: Snapshot, owners: Map<string, string>): Member | undefined {
   const [id, ...others] = new Set(namesOf(old.assigned).map(name => owners.get(name)))
   const next = findIn(after, id)
   if (!next || others.length > 0 || namesOf(findIn(before, id)?.assigned ?? {}).length > 0) return undefined

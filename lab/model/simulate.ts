@@ -178,8 +178,11 @@ export const shareOf = (id: string, owners: Owners) =>
   new Set([...owners.keys()].filter(name => owners.get(name) === id))
 
 /** The number of partitions of each member, in the order of `members`. */
-export const countsOf = ({ members, owners }: Picture): number[] =>
-  members.map(({ memberId }) => [...owners.values()].filter(owner => owner === memberId).length)
+export function countsOf({ members, owners }: Picture): number[] {
+  const counts = new Map<string, number>()
+  for (const owner of owners.values()) counts.set(owner, (counts.get(owner) ?? 0) + 1)
+  return members.map(({ memberId }) => counts.get(memberId) ?? 0)
+}
 
 /** Sums up the steps. `peak` is the most partitions that any consumer had. */
 export function totalOf(outcomes: readonly Outcome[]) {

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { append } from '../../src/planner/input/numbered-group'
+import { groupBy } from '../../src/support/lists'
 import { partitionsOf, type Topic } from '../model/scenario'
 import type { Owners } from '../model/simulate'
 import { heirs } from './focus'
@@ -35,8 +35,9 @@ interface RowsProps {
 export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }: RowsProps) {
   const owners = new Map(rows.flatMap(({ id, owned }) => [...owned].map(name => [name, id])))
   const placed = new Set(rows.flatMap(({ owned, coming }) => [...owned, ...coming]))
-  const all = topics.map(topic => partitionsOf([topic]))
-  const owned = new Set(all.flat().flatMap(({ name }) => (placed.has(name) ? [] : name)))
+  const all = topics.flatMap((topic, t) => partitionsOf([topic]).map(each => ({ ...each, t })))
+  const byName = new Map(all.map(each => [each.name, each]))
+  const owned = new Set(all.flatMap(({ name }) => (placed.has(name) ? [] : name)))
   const unassigned: Row = { name: <em class="faint">unassigned</em>, summary: owned.size, owned, coming: new Set() }
 
   const shown = owned.size > 0 ? [...rows, unassigned] : rows
@@ -53,24 +54,23 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
 
   // A partition can have two chips: one with its owner, and one with the member that is warming up for it.
   const chips = shown.flatMap(row =>
-    all.flatMap((partitions, t) =>
-      partitions.flatMap(({ name, partition }) => {
-        if (!row.owned.has(name) && !row.coming.has(name)) return []
+    [...new Set([...row.owned, ...row.coming])]
+      .flatMap(name => byName.get(name) ?? [])
+      .sort((a, b) => a.t - b.t || a.partition - b.partition)
+      .map(({ name, partition, t }) => {
         const [status, text] = statusOf(name, row)
         return { id: `${row.id} ${name}`, row, t, name, partition, status, text }
       }),
-    ),
   )
   const current = chips.find(({ id }) => id === picked)
   // A chip that is removed gets no blur event.
   useLayoutEffect(() => void (current || pick(undefined)), [current?.id])
   // Tab stops at one chip of a board, because there can be hundreds. Arrow keys reach the others.
   const entry = current ?? chips.find(({ status }) => status !== 'kept') ?? chips[0]
-  const places = new Map<string, typeof chips>()
-  for (const chip of chips) append(places, `${chip.t} ${chip.row.id}`, chip)
+  const byRow = groupBy(chips, ({ row }) => row)
 
-  const chipsOf = (row: Row, t: number) =>
-    places.get(`${t} ${row.id}`)?.map(({ id, name, partition, status, text }) => (
+  const drawChips = (some: typeof chips) =>
+    some.map(({ id, name, t, partition, status, text }) => (
       <button
         key={name}
         type="button"
@@ -101,9 +101,9 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
           <span class="name">{row.name}</span>
           <small class="count">{row.summary}</small>
           <span class="chips">
-            {topics.map(({ topic }, t) => (
-              <span key={topic} style={hueOf(t)}>
-                {chipsOf(row, t)}
+            {[...groupBy(byRow.get(row) ?? [], ({ t }) => t)].map(([t, ofTopic]) => (
+              <span key={topics[t]!.topic} style={hueOf(t)}>
+                {drawChips(ofTopic)}
               </span>
             ))}
           </span>
