@@ -10,6 +10,11 @@ export interface PartitionConsumer {
   /** Whether a handler is running for this partition. `Membership.changed` is notified whenever a handler returns. */
   isBusy(partition: Partition): boolean
   /**
+   * Until when, by `now()`, the partition should not move, because the offset at which the group starts to read it is
+   * not settled. `Membership.changed` is notified when that time has become earlier.
+   */
+  staysUntil(partition: Partition): number
+  /**
    * Waits until all pending commits of these revoked partitions have ended. With `autoCommit`, it first commits the
    * offsets that their handlers have resolved. Never rejects.
    */

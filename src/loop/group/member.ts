@@ -154,17 +154,40 @@ export class Member {
     await Promise.all([leaveGroup(this.membership, this.group, true), this.deadMembers.deleteStateFile()])
   }
 
-  /** Waits until a round is needed. Meanwhile releases each revoked partition whose slow handler has returned. */
+  /**
+   * Waits until a round is needed. Meanwhile releases the revoked partitions that have had to stay, and each one whose
+   * slow handler has returned.
+   */
   private async consumeUntilRejoin(): Promise<void> {
-    const { membership, waits } = this
+    const { membership, waits, ownership } = this
+    const { partitions } = this.group
     // After a fatal error, only wait for the stop that follows the error.
     if (membership.failure) await waits.forInterruption()
     await waits.forInterruption(this.backoff.retryAt)
     while (true) {
-      this.ownership.releaseIdle()
-      if (membership.rejoinReason) return
-      await waits.forChange()
+      const { owed } = partitions
+      const staying = owed.find(ownership.mustStay)
+      if (owed.length > 0 && !staying) {
+        ownership.revokeOwed()
+        await this.releaseRevoked()
+      } else ownership.releaseIdle()
+      const joinsAt = membership.rejoinReason ? this.joinsAt : Number.POSITIVE_INFINITY
+      if (now() >= joinsAt) return
+      await waits.forChange(Math.min(joinsAt, staying ? this.consumer.staysUntil(staying) : joinsAt) - now())
     }
+  }
+
+  /**
+   * When the member joins a round that is needed, by `now()`. An eager member cannot keep a partition during the round,
+   * so it goes on consuming while one must stay. The whole group waits meanwhile, and `onPartitionsRevoked` may take
+   * half of `rebalanceTimeout` too, so the limit is a quarter. Stock kafkajs commits no starts: beside it, a delay would
+   * only make its own partitions skip more.
+   */
+  private get joinsAt(): number {
+    const { lastRound, syncedAt, config } = this.membership
+    if (this.keepsPartitions || this.rounds.isUnfinished || lastRound?.protocol === stockName) return 0
+    const staying = this.group.partitions.held.find(this.ownership.mustStay)
+    return staying ? Math.min(this.consumer.staysUntil(staying), syncedAt + config.rebalanceTimeout / 4) : 0
   }
 
   /**
@@ -252,7 +275,7 @@ export class Member {
       return rounds.joinAndSync()
     })
     this.backoff.joined()
-    const { round, gained, assignedTopics } = rounds.apply(synced)
+    const { round, gained, assignedTopics } = rounds.apply(synced, this.ownership.mustStay)
     membership.enter('consuming')
     membership.heartbeatDue.notify()
     this.consumer.assigned(gained)

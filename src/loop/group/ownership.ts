@@ -59,6 +59,13 @@ export class Ownership {
     return partition.phase === 'waiting' && !this.retries.hasFailed(partition)
   }
 
+  /**
+   * Whether the member keeps the partition for now, even if it is revoked (see `PartitionConsumer.staysUntil`). After
+   * `onPartitionsAssigned` has thrown, another member may do better.
+   */
+  readonly mustStay = (partition: Partition): boolean =>
+    (partition.phase === 'active' || this.awaitsFirstCall(partition)) && now() < this.consumer.staysUntil(partition)
+
   /** Calls `onPartitionsAssigned` for newly assigned partitions, and lets them be consumed once it has succeeded. */
   async accept(gained: readonly Partition[]): Promise<void> {
     const byEarlierCall = groupBy(gained, ({ name }) => this.group.assignedCalls.earlierCall(name))
@@ -87,6 +94,11 @@ export class Ownership {
     } catch (error) {
       this.retries.failed(gained, error)
     }
+    this.changed()
+  }
+
+  revokeOwed(): void {
+    this.group.partitions.revokeOwed()
     this.changed()
   }
 

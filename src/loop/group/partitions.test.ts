@@ -43,3 +43,18 @@ test('a revoked partition that returns still waits for its callback, and stays r
   expect(all.assign(orders(0, 1), 1)).toEqual([])
   expect(all.held.map(({ phase }) => phase)).toEqual(['waiting', 'draining'])
 })
+
+test('if one omitted partition must stay, all are consumed until revokeOwed(), or until a round gives them back', () => {
+  const all = new Partitions()
+  const isFirst = ({ id }: Partition) => id === 0
+  for (const partition of all.assign(orders(0, 1, 2, 3), 1)) all.activate(partition)
+  all.assign(orders(3), 2, isFirst)
+  expect([all.active, all.owed].map(ids)).toEqual([
+    [0, 1, 2, 3],
+    [0, 1, 2],
+  ])
+  expect(all.assign(orders(2, 3), 3, isFirst)).toEqual([])
+  all.giveUp(all.owed.slice(1))
+  all.revokeOwed()
+  expect([all.active, all.owed, all.draining].map(ids)).toEqual([[2, 3], [], [0]])
+})

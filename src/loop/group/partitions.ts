@@ -35,8 +35,9 @@ export class Partition {
    */
   wasInMetadata = false
   /**
-   * True if the partition was recently added to its topic. Without a committed offset it is then read from its first
-   * record, whatever `fromBeginning` says. Otherwise the records produced before its first assignment would be skipped.
+   * True if the partition is known to be younger than its group, from the members' metadata or the group's commits.
+   * Without a committed offset it is then read from its first record, whatever `fromBeginning` says. Otherwise the
+   * records produced before its first assignment would be skipped.
    */
   wasAdded = false
 
@@ -68,6 +69,7 @@ export class Partitions {
   private readonly byName = new Map<string, Partition>()
   /** The draining partitions. They have their own set, because a hand-over reads them each time a handler returns. */
   private readonly revoked = new Set<Partition>()
+  private readonly staying = new Set<Partition>()
 
   /** @param onChange called with a partition each time its `phase` has changed */
   constructor(private readonly onChange: (partition: Partition) => void = () => {}) {}
@@ -77,13 +79,18 @@ export class Partitions {
     return [...this.byName.values()]
   }
 
-  /** The partitions in this member's current assignment. Unlike `held`, this omits those that are being revoked. */
+  /** The partitions of this member's current assignment, and the `owed` ones. Unlike `held`, omits draining ones. */
   get assigned(): Partition[] {
     return this.held.filter(({ phase }) => phase !== 'draining')
   }
 
   get draining(): Partition[] {
     return [...this.revoked]
+  }
+
+  /** The partitions that the last assignment omits, and that the member goes on consuming until `revokeOwed()`. */
+  get owed(): Partition[] {
+    return [...this.staying]
   }
 
   get active(): Partition[] {
@@ -93,8 +100,15 @@ export class Partitions {
   /**
    * Applies an assignment, and returns the gained partitions. A partition that the assignment omits starts draining. A
    * draining partition that the assignment lists stops draining, unless its release has begun.
+   *
+   * @param mustStay if this holds for one omitted partition, they all become `owed` instead of draining. So one round
+   *   can still move them all, and co-partitioned ones stay together
    */
-  assign(assignment: readonly PartitionList[], generation: number): readonly Partition[] {
+  assign(
+    assignment: readonly PartitionList[],
+    generation: number,
+    mustStay: (partition: Partition) => boolean = () => false,
+  ): readonly Partition[] {
     const named = new Set<Partition>()
     const gained: Partition[] = []
     for (const { topic, partitions } of assignment)
@@ -107,8 +121,14 @@ export class Partitions {
           this.move(partition, partition.wasActivated ? 'active' : 'waiting')
         named.add(partition)
       }
-    for (const partition of this.held) if (!named.has(partition)) this.move(partition, 'draining')
+    this.staying.clear()
+    for (const partition of this.assigned) if (!named.has(partition)) this.staying.add(partition)
+    if (!this.owed.some(mustStay)) this.revokeOwed()
     return gained
+  }
+
+  revokeOwed(): void {
+    for (const partition of this.staying) this.move(partition, 'draining')
   }
 
   revokeAll(): void {
@@ -133,6 +153,7 @@ export class Partitions {
     partition.phase = phase
     if (phase === 'draining') this.revoked.add(partition)
     else this.revoked.delete(partition)
+    if (phase === 'draining' || phase === 'gone') this.staying.delete(partition)
     this.onChange(partition)
   }
 }

@@ -16,7 +16,7 @@ import { now } from '../../support/timing'
 import type { Group } from './group'
 import type { HandOver } from './hand-over/hand-over'
 import type { Membership } from './membership'
-import { listOf } from './partitions'
+import { listOf, type Partition } from './partitions'
 import type { TopicWatch } from './topic-watch'
 
 type Joined = Awaited<ReturnType<Rounds['join']>>
@@ -158,12 +158,12 @@ export class Rounds {
     return plan
   }
 
-  /** Makes the round's assignment this member's: gained partitions are `waiting`, and revoked ones `draining`. */
-  apply({ joined, plan, assignment, synced, syncSentAt }: Synced) {
+  /** Makes the round's assignment this member's, as `Partitions.assign()` describes. */
+  apply({ joined, plan, assignment, synced, syncSentAt }: Synced, mustStay?: (partition: Partition) => boolean) {
     const { membership } = this
     const { subscription, partitions, cluster } = this.group
     const { received, assigned, extension } = readAssignment(this.group, assignment)
-    const gained = partitions.assign(assigned, synced.generation)
+    const gained = partitions.assign(assigned, synced.generation, mustStay)
     // Partitions that were recently added to their topic are read from their first record. A new member cannot tell
     // that from its own metadata, so the leader lists these partitions in the assignment's userData.
     const added = new Set(namesOf(extension.added))
@@ -180,7 +180,8 @@ export class Rounds {
     // Also count as revoked the partitions that were released during this round. The JoinGroup still claimed them, so
     // the leader has not given them to another member yet.
     const released = subtract(listOf(joined.held.filter(({ phase }) => phase === 'gone')), assigned)
-    subscription.rememberRevoked(canonicalPartitions([...listOf(partitions.draining), ...released]))
+    const revoked = listOf([...partitions.draining, ...partitions.owed])
+    subscription.rememberRevoked(canonicalPartitions([...revoked, ...released]))
     this.watchTopics(joined, plan)
     membership.synced(round)
     membership.noteStable(syncSentAt)

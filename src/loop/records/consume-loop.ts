@@ -103,6 +103,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.retries.update(state)
       this.seeks.update(state)
     }
+    this.starts.update(changed)
     this.run.inBackground(() => this.lookups.update(changed))
     const started = this.workers.update(changed)
     if (!isAll) this.fetcher.noteChanges([...changed, ...started])
@@ -116,7 +117,9 @@ export class ConsumeLoop implements PartitionConsumer {
       // A transactional producer's `sendOffsets()` may have left an offset from the last time that this member owned
       // the partition. Discard it, because other members may have committed since then.
       service.takeTransactionOffset(partition)
-      this.run.partitions.set(partition.name, new PartitionState(partition, service))
+      const state = new PartitionState(partition, service)
+      this.run.partitions.set(partition.name, state)
+      this.starts.assigned(state)
     }
     this.lookups.ownTransactions.roundEnded(this.run.partitions)
     this.commits.roundEnded()
@@ -151,6 +154,11 @@ export class ConsumeLoop implements PartitionConsumer {
 
   isBusy({ name }: Partition): boolean {
     return this.run.turns.has(name)
+  }
+
+  staysUntil({ name }: Partition): number {
+    const state = this.run.partitions.get(name)
+    return state ? this.starts.staysUntil(state) : 0
   }
 
   flush(partitions: readonly Partition[]): Promise<void> {

@@ -14,7 +14,6 @@ export async function makeLastCommits(
 ): Promise<void> {
   for (const state of states) seeks.releasing(state)
   commits.autoCommitIdlePartitions()
-  for (const wait of starts.waitsUntilSettled(states)) await wait
   for (const state of states) starts.releasing(state)
   commits.sendQueued()
   while (states.some(state => state.partition.phase !== 'gone' && commits.isPending(state))) await commits.nextOutcome()

@@ -12,7 +12,6 @@ export const deliberate = {
   heartbeats: 'heartbeats are sent in the background, and maxPollIntervalMs limits a handler',
   'early return': 'a batch that its handler has left early is not resolved',
   'no skipped records': 'a consumer never jumps to the end of the log, except where it starts a group',
-  'unsettled start': 'a start is not committed while the service may still choose another',
   seek: 'a seek takes effect at once, and commits a real offset or none',
   commits: 'commitOffsets() works during a stop, and waits for the end of a rebalance',
   pause: 'pause() also holds back the batches that are fetched already',

@@ -133,6 +133,7 @@ export function fakeConsumer() {
     assigned: jest.fn(),
     phasesChanged: jest.fn(),
     isBusy: ({ id }: Partition) => busy.has(id),
+    staysUntil: jest.fn<PartitionConsumer['staysUntil']>(() => 0),
     flush: jest.fn<PartitionConsumer['flush']>(async () => {}),
     backOff: jest.fn<PartitionConsumer['backOff']>(),
     isStuck: jest.fn(() => false),

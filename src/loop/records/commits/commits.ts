@@ -1,6 +1,7 @@
 import { byTopic, nameOf } from '../../../cluster/by-topic'
 import { isFenced, kindOf, typeOf } from '../../../cluster/failures'
 import type { Offsets, PartitionOffset } from '../../../cluster/requests'
+import { describeError } from '../../../support/errors'
 import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
@@ -284,10 +285,19 @@ export class Commits {
   }
 
   /** Queues a commit that the service has not asked for, and does not wait for. */
-  addAutoCommit(state: PartitionState, offset: bigint): void {
+  private addAutoCommit(state: PartitionState, offset: bigint, ended = this.autoCommitEnded): void {
     if (offset < 0n) return
     state.committed.commitQueued(offset)
-    this.queue.add({ topic: state.topic, name: state.name, entry: entryOf(state, offset), state }, this.autoCommitEnded)
+    this.queue.add({ topic: state.topic, name: state.name, entry: entryOf(state, offset), state }, ended)
+  }
+
+  /** Queues the commit of the offset at which reading began. kafkajs makes none, so a refusal causes no crash. */
+  addStart(state: PartitionState, offset: bigint): void {
+    this.addAutoCommit(state, offset, error => {
+      if (!error || state.partition.phase === 'gone') return
+      const message = `The offset at which the group starts to read ${state.name} was not committed (${describeError(error)}); the partition's next owner may skip records`
+      this.run.reporter.warnOnce('commit-failed', { error: describeError(error) }, message)
+    })
   }
 
   /**

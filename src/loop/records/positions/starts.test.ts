@@ -1,14 +1,15 @@
 import { expect, test } from '@jest/globals'
+import { now } from '../../../support/timing'
 import { pass } from '../../group/testing/fake-timers'
 import { makeLastCommits } from '../last-commits'
-import { durationOf, type FakeRun, fakeRun, records, standAt } from '../testing/fake-run'
-import { chooseStartMs } from './starts'
+import { durationOf, type FakeRun, fakeRun, kafkaError, type Options, standAt } from '../testing/fake-run'
+import { chooseStartMs, pausedStartMs } from './starts'
 
 const list = ({ starts, a, b }: FakeRun) => starts.listed([a.partition, b.partition])
 
 /** A partition for which the group had no offset during `onPartitionsAssigned`, when its log ended at 7. */
-function unread({ gain, starts }: FakeRun) {
-  const state = gain(0)
+function unread({ gain, starts }: FakeRun, id = 0) {
+  const state = gain(id)
   starts.committedFoundEarly(state, null)
   starts.logEndFound(state, 7n)
   starts.listed([state.partition])
@@ -57,19 +58,69 @@ test.each<[string, (fake: FakeRun) => unknown]>([
   expect(fake.sentCommits()).toEqual([])
 })
 
-test('a release that waits for the start commits nothing for a partition that is lost meanwhile', async () => {
-  const fake = fakeRun()
-  const { a, b, membership, sentCommits } = fake
-  Object.assign(membership.config, { rebalanceTimeout: 60_000 })
-  for (const state of [a, b]) standAt(state, { committed: -1, position: 0 })
-  list(fake)
-  b.cursor.recordsFetched(records(0, 1))
-  setTimeout(() => (a.partition.phase = 'gone'), 100)
-  void makeLastCommits([a, b], fake)
-  await pass(chooseStartMs - 1)
-  expect(sentCommits()).toEqual([])
-  await pass(1)
-  expect(sentCommits()).toEqual(['1@0'])
+/** Two partitions without a commit, which are read from offset 7 and have just been listed. */
+function starting(options?: Options) {
+  const fake = fakeRun(options)
+  Object.assign(fake.membership.config, { rebalanceTimeout: 60_000 })
+  const states = [0, 1].map(id => {
+    const state = unread(fake, id)
+    fake.starts.assigned(state)
+    fake.starts.committedFound(state, null)
+    return state
+  })
+  const update = async (ms: number) => {
+    await pass(ms)
+    fake.starts.update(states)
+    await pass()
+    return fake.sentCommits()
+  }
+  const stays = () => states.map(state => Math.max(0, fake.starts.staysUntil(state) - now()))
+  return { ...fake, states, update, stays }
+}
+
+test('settled starts are committed in one request, and their partitions stay until then', async () => {
+  const { update, stays } = starting()
+  expect([await update(chooseStartMs - 1), stays()]).toEqual([[], [1, 1]])
+  expect([await update(1), stays()]).toEqual([['0@7 1@7'], [0, 0]])
+})
+
+test('a paused partition stays longer, and its start is committed once it is resumed', async () => {
+  const { update, stays, paused } = starting()
+  paused.add(1)
+  expect([await update(chooseStartMs), stays()]).toEqual([['0@7'], [0, pausedStartMs]])
+  expect([await update(pausedStartMs), stays()]).toEqual([['0@7'], [0, 0]])
+  paused.clear()
+  expect(await update(0)).toEqual(['0@7', '1@7'])
+})
+
+test('a partition stays although a record is committed, and that commit is not overwritten', async () => {
+  const { update, stays, states } = starting()
+  states[0]!.committed.stored(8n)
+  expect([await update(1000), stays()]).toEqual([[], [chooseStartMs - 1000, chooseStartMs - 1000]])
+  expect(await update(chooseStartMs)).toEqual(['1@7'])
+})
+
+test('a partition whose onPartitionsAssigned hangs stays for rebalanceTimeout', async () => {
+  const { update, stays, states } = starting()
+  states[0]!.partition.wasActivated = false
+  expect([await update(10_000), stays()]).toEqual([['1@7'], [50_000, 0]])
+})
+
+test.each([{ autoCommit: false }, { fromBeginning: () => true }])(
+  'nothing stays or is committed with %p',
+  async options => {
+    const { update, stays } = starting(options)
+    expect([stays(), await update(chooseStartMs)]).toEqual([[0, 0], []])
+  },
+)
+
+test('a start that the coordinator refuses is logged, is not sent again, and causes no crash', async () => {
+  const { update, requests, crash, reporter } = starting()
+  await update(chooseStartMs)
+  await requests[0]!.respond({ error: kafkaError(28) })
+  expect(await update(60_000)).toEqual(['0@7 1@7'])
+  expect(crash).not.toHaveBeenCalled()
+  expect(reporter.warnOnce).toHaveBeenCalledWith('commit-failed', expect.anything(), expect.stringContaining('t-0'))
 })
 
 test.each([

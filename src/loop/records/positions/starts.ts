@@ -12,6 +12,8 @@ import { known } from './known-log'
  * package cannot tell when an async listener, or the code after `await consumer.run()`, has finished.
  */
 export const chooseStartMs = 5000
+/** How much longer a paused partition stays with its member, because the service may be looking its start up. */
+export const pausedStartMs = 25_000
 
 /** The offset with which a service seeks to Kafka's "latest". The only other negative one is -2, "earliest". */
 const seekToLatest = -1n
@@ -20,17 +22,20 @@ const seekToLatest = -1n
  * Decides at which offset reading starts. The first of these that applies is used:
  * 1. the offset that the service seeks to;
  * 2. the group's committed offset, as it is after `onPartitionsAssigned`;
- * 3. the start of the log, with `fromBeginning`, or if the partition was recently added to its topic;
+ * 3. the start of the log, with `fromBeginning`, or if the partition was added to its topic after the group's start;
  * 4. the end of the log, as it was when the partition was assigned.
  *
- * If the member gives up a partition that has no committed offset, `releasing()` may commit the start offset for the
- * next owner. docs/maintainers/offsets.md explains the consequences for a service.
+ * In the last case, each new owner would skip the records produced before its own assignment. So with `autoCommit`, a
+ * start is committed as soon as it is settled (see `chooseStartMs`), and until then its partition stays with this
+ * member. It is not committed earlier, because some services seek only if the group has no committed offset.
  */
 export class Starts {
   /** The end of each log while its partition waited for `onPartitionsAssigned`; null if the group had an offset then. */
   private readonly endsAtAssignment = new WeakMap<PartitionState, bigint | null>()
   /** When a GROUP_JOIN event first listed each partition, by `now()`. */
   private readonly listedAt = new WeakMap<Partition, number>()
+  /** The partitions for which the group may have had no offset, until their start is settled and committed. */
+  private readonly starting = new WeakSet<PartitionState>()
 
   constructor(
     private readonly run: RunState,
@@ -38,6 +43,10 @@ export class Starts {
   ) {}
 
   // ---- At the assignment
+
+  assigned(state: PartitionState): void {
+    if (this.commitsStart(state)) this.starting.add(state)
+  }
 
   /**
    * Whether the partition may start at the end of its log, and that offset has yet to be looked up. Records that are
@@ -53,8 +62,10 @@ export class Starts {
    * commit, so the committed offset is read again after the callback.
    */
   committedFoundEarly(state: PartitionState, committed: bigint | null): void {
-    if (committed === null) state.cursor.logEndNeeded()
-    else this.endsAtAssignment.set(state, null)
+    if (committed !== null) {
+      this.endsAtAssignment.set(state, null)
+      this.started(state)
+    } else if (this.startsAtEnd(state)) state.cursor.logEndNeeded()
   }
 
   logEndFound(state: PartitionState, end: bigint): void {
@@ -67,6 +78,7 @@ export class Starts {
     if (committed !== null) {
       state.committed.foundAtAssignment(committed)
       state.cursor.startFound(committed)
+      this.started(state)
     } else if (!this.startsAtEnd(state)) state.cursor.startFound('earliest')
     else if (end === null) state.cursor.startFound('latest')
     else this.resetTo(state, end)
@@ -115,62 +127,67 @@ export class Starts {
     return this.run.service.fromBeginning(topic) ? 0n : null
   }
 
-  // ---- When the member gives up a partition
+  // ---- The first commit
 
   /** Notes that a GROUP_JOIN event lists these partitions. */
   listed(partitions: readonly Partition[]): void {
     for (const partition of partitions) if (!this.listedAt.has(partition)) this.listedAt.set(partition, now())
+    this.run.wake()
+    this.run.membership.changed.notify()
+  }
+
+  /** Commits the starts that are settled. A paused partition is left alone, because its service may still seek. */
+  update(changed: readonly PartitionState[]): void {
+    const { run, commits } = this
+    let hasQueued = false
+    for (const state of changed) {
+      if (!this.starting.has(state) || !run.isDueOrWake(this.settlesAt(state))) continue
+      if (this.needsCommitAfterRefresh(state)) {
+        const start = state.committed.offsetOrInitial
+        if (!run.isWantedOrWake(state) || start === null || state.cursor.position === null) continue
+        commits.addStart(state, start)
+        hasQueued = true
+      }
+      this.started(state)
+    }
+    if (hasQueued) commits.sendQueued()
   }
 
   /**
-   * Yields the promises that the caller has to await, one after the other, before it calls `releasing()`. They delay
-   * giving up a partition until its start is settled (see `chooseStartMs`), so that the start offset can be committed.
-   * Usually nothing is yielded.
+   * Implements `PartitionConsumer.staysUntil`. The commit of a record does not end the stay: the service may be about
+   * to seek to older records, and the next owner would find that commit and not seek.
    */
-  *waitsUntilSettled(states: readonly PartitionState[]): Iterable<Promise<void>> {
-    const { membership } = this.run
-    // In an eager rebalance, the member cannot rejoin until this wait has ended, and `onPartitionsRevoked` may take
-    // half of `rebalanceTimeout` too. So the wait is limited to a quarter.
-    const deadline = now() + membership.config.rebalanceTimeout / 4
-    for (const state of states)
-      while (this.settlesAt(state) <= deadline && this.isWorthWaitingFor(state) && this.needsCommitAfterRefresh(state))
-        yield membership.changed.wait(this.settlesAt(state) - now())
+  staysUntil(state: PartitionState): number {
+    const { service, membership, isStopped } = this.run
+    if (!this.starting.has(state) || state.isHeldBack || isStopped) return 0
+    const settlesAt = this.settlesAt(state)
+    // `onPartitionsAssigned` may hang. Stock kafkajs would lose its partitions after this time too.
+    if (settlesAt === Number.POSITIVE_INFINITY) return state.assignedAt + membership.config.rebalanceTimeout
+    return service.isPaused(state.partition) ? settlesAt + pausedStartMs : settlesAt
   }
 
-  /**
-   * Commits the start offset of a partition that the member gives up, if the group has no committed offset. Otherwise,
-   * with `fromBeginning: false`, the next owner would start at the log's end and skip the records produced meanwhile.
-   *
-   * Nothing is committed before the start is settled (see `chooseStartMs`). Some services seek only if the group has no
-   * committed offset, and this commit, which stock kafkajs does not make, would keep them from seeking.
-   */
+  /** Commits the settled start of a partition that the member gives up, if `update()` has not done so. */
   releasing(state: PartitionState): void {
-    if (!this.isSettled(state) || !this.needsCommitAfterRefresh(state)) return
+    if (now() < this.settlesAt(state) || !this.needsCommitAfterRefresh(state)) return
     const { cursor } = state
     const start = cursor.isInitializing ? (this.endsAtAssignment.get(state) ?? null) : cursor.position
     // A lookup that is still in flight must not choose another start after this.
     if (cursor.isInitializing) cursor.abandoned()
-    if (start !== null) this.commits.addAutoCommit(state, start)
+    if (start !== null) this.commits.addStart(state, start)
   }
 
-  /**
-   * Whether giving up the partition now could skip fetched records. Stock kafkajs would handle those records before it
-   * rejoins. A stopping consumer does not wait, so it can skip records that kafkajs would have handled.
-   */
-  private isWorthWaitingFor(state: PartitionState): boolean {
-    return !this.run.isStopped && !state.buffer.isEmpty && !this.isSettled(state)
+  private started(state: PartitionState): void {
+    if (this.starting.delete(state)) this.run.membership.changed.notify()
   }
 
-  /** Whether the next owner would start at the log's end, and `autoCommit` allows a commit that prevents it. */
+  /** Whether the next owner would start at the log's end without a commit, and `autoCommit` allows one. */
+  private commitsStart({ topic }: PartitionState): boolean {
+    return this.run.service.autoCommit && !this.run.service.fromBeginning(topic)
+  }
+
   private needsCommitAfterRefresh(state: PartitionState): boolean {
-    const { service } = this.run
-    if (state.partition.phase === 'gone' || !service.autoCommit || service.fromBeginning(state.topic)) return false
+    if (state.partition.phase === 'gone' || !this.commitsStart(state)) return false
     return this.commits.refreshed(state).offset === null && !this.commits.isPending(state)
-  }
-
-  /** Whether the service's time to choose the start offset, by a seek or a commit, is over (see `chooseStartMs`). */
-  private isSettled(state: PartitionState): boolean {
-    return now() >= this.settlesAt(state)
   }
 
   /**

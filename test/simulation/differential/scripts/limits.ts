@@ -2,71 +2,13 @@
 import type { EachMessagePayload } from 'kafkajs'
 import { rebalanceEvents } from '../../driver/events'
 import type { EachBatch } from '../../driver/service'
-import { atMost, type Expected, fail, sleep, stopAll, topic } from '../helpers'
-import { type NewGroup, skippedByNewGroup } from '../new-group'
-import { type Script, type Scripts, withoutStock } from '../script'
+import { atMost, type Expected, fail, sleep, stopAll } from '../helpers'
+import type { Script, Scripts } from '../script'
 import { stateful } from '../stateful'
-import type { Setup, Testbed } from '../testbed'
+import type { Setup } from '../testbed'
 
 /** The limit exists, and is no worse than `ceiling`. */
 const worseThanStock = (ceiling: number) => (ours: number, stock: number) => ours > stock && ours <= ceiling
-
-const skips = 'the script counts the skipped records'
-const skipsRecords = { lost: skips, skipped: skips, foreignCommit: skips }
-
-async function setOffsetsToTheEnd(sim: Testbed) {
-  // The checker has to know that the older records are left out on purpose.
-  for (const { id, end } of sim.cluster.partitions)
-    sim.recorder.add({ type: 'reset', topic, partition: id, offset: end })
-  const admin = sim.service().kafka.admin()
-  await admin.connect()
-  await admin.setOffsets({ groupId: 'group', topic, partitions: await admin.fetchTopicOffsets(topic) })
-  await admin.disconnect()
-}
-
-/** A new group that skips up to `ceiling` records, and the same group with each of the two remedies. */
-function newGroup(name: string, setup: Setup, group: NewGroup, ceiling: number): Scripts {
-  const cluster = { brokers: 3, records: 10, ...setup }
-  return {
-    [`limits: ${name} skips records`]: async testbed => {
-      const sim = testbed({ ...cluster, difference: 'unsettled start', breaks: skipsRecords })
-      sim.check('skipped', await skippedByNewGroup(sim, group), worseThanStock(ceiling))
-    },
-    [`limits: ${name} skips nothing with fromBeginning`]: async testbed => {
-      const sim = testbed(cluster)
-      sim.check('skipped', await skippedByNewGroup(sim, { ...group, fromBeginning: true }), 0)
-    },
-    [`limits: ${name} skips nothing after setOffsets()`]: async testbed => {
-      const sim = testbed(cluster)
-      await setOffsetsToTheEnd(sim)
-      sim.check('skipped', await skippedByNewGroup(sim, group), 0)
-    },
-  }
-}
-
-/** `orders` gains a partition with five records. Then a pod starts that subscribes to it, and gets that partition. */
-const addedPartition =
-  (leaderReads: string, fromBeginning: boolean, handled: number, setup?: Setup): Script =>
-  async testbed => {
-    const sim = testbed(setup)
-    sim.createTopic('payments', 1)
-    const start = async (name: string) => {
-      const service = sim.service({ fromBeginning })
-      await service.consumer.connect()
-      await service.consumer.subscribe({ topics: [name], fromBeginning })
-      await service.run()
-    }
-    await start(leaderReads)
-    if (leaderReads !== topic) await start(topic)
-    await sleep(10_000)
-    sim.createTopic(topic, 2)
-    sim.send(1, 5)
-    await start(topic)
-    await sleep(20_000)
-    sim.send(1)
-    await sim.until(() => sim.offsets.includes(5))
-    sim.expect({ handled })
-  }
 
 /**
  * `eachBatch` works on all records of a batch at once, and a timer calls `heartbeat()`. A second pod joins during the
@@ -129,21 +71,6 @@ const stopsWithFlag =
   }
 
 export default {
-  // The ceilings are the records that arrive from the first round to the last.
-  ...newGroup('a new group', { partitions: 12, initialDelay: 3000 }, { pods: 2, apartMs: 3500, loadMs: 1000 }, 25),
-  ...newGroup('a new eager group', { assigner: 'sticky' }, { pods: 8, apartMs: 2000, loadMs: 3000 }, 750),
-
-  'limits: an added partition is read from its start if the leader reads its topic': addedPartition(topic, false, 6, {
-    difference: 'no skipped records',
-  }),
-  // A stock leader assigns only the topics that it reads itself.
-  'limits: an added partition starts at its end if the leader reads another topic': withoutStock(
-    addedPartition('payments', false, 1, { breaks: skipsRecords }),
-  ),
-  'limits: an added partition is read from its start with fromBeginning': withoutStock(
-    addedPartition('payments', true, 6),
-  ),
-
   // Only the three partitions that move may repeat records.
   'limits: eachBatch repeats records that it has resolved out of order': worksInParallel(
     'each record',

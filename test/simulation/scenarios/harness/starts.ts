@@ -1,7 +1,7 @@
 // Checks where a partition without a committed offset starts, in scenarios with `Config.start`. Unless the service has
 // sought, a member may read from the log's end. It may commit that end only when the service can no longer choose
-// another start: onPartitionsAssigned has succeeded, and a GROUP_JOIN listener has had `listenerGraceMs`. From then on,
-// it has to commit before the partition moves. A member without a listener may take that time too.
+// another start: onPartitionsAssigned has succeeded, and a GROUP_JOIN listener has had `listenerGraceMs`. Then it has to
+// commit, and until then a cooperative member keeps the partition. A member without a listener takes that time too.
 //
 // The checker hears of each such start as of a seek to that end. It reports any other as lost or skipped records.
 import { partitionKey, type RecordAt } from '../../../support/history'
@@ -20,6 +20,8 @@ class Claim {
   /** When onPartitionsAssigned first succeeded, and when GROUP_JOIN first named the partition. */
   succeededAt = Infinity
   namedAt = Infinity
+  /** How often onPartitionsAssigned was called. */
+  calls = 0
   /** What the coordinator has last told the member. */
   hasNoOffset = false
   /** Whether the service has sought since its last query began. */
@@ -76,6 +78,7 @@ export class Starts {
 
   /** Notes that onPartitionsAssigned has begun. Returns the function that ends it, by calling `respond`. */
   called(member: Member, keys: string[], respond: (() => void) | undefined) {
+    for (const claim of this.claimsOf(member, keys)) claim.calls++
     return () => {
       respond?.()
       for (const claim of this.claimsOf(member, keys))
@@ -133,10 +136,23 @@ export class Starts {
       const previous = this.settled.get(key)?.member
       if (previous && previous !== member && sim.config.autoCommit && sim.group.offsets.get(key) < 0)
         sim.fail('start is not committed', `${key} moves from ${previous.name} to ${member.name}`, { level: 'strict' })
+      const last = this.claims.findLast(claim => claim.key === key)
+      if (last && last.member !== member && this.mustStay(last))
+        sim.fail('start is not settled', `${key} moves from ${last.member.name} to ${member.name}`, { level: 'strict' })
       const claim = new Claim(member, key, sim.clock.now)
       this.claims.push(claim)
       if (sim.judges('strict')) this.awaitChoice(claim)
     }
+  }
+
+  /** A member may give a partition up early only if it stops, or its first onPartitionsAssigned has failed. */
+  private mustStay(claim: Claim) {
+    const { config, clock, group } = this.sim
+    const { member, hasNoOffset, since } = claim
+    const mayKeep =
+      member.isCooperative && group.protocol === 'cooperative-sticky' && !member.stopping && !member.crashed
+    const hasSucceeded = !config.callbacks.assigned || (Number.isFinite(claim.succeededAt) && claim.calls === 1)
+    return config.autoCommit && hasNoOffset && mayKeep && hasSucceeded && clock.now < since + listenerGraceMs
   }
 
   /** Notes when the service has had its time to choose, if nothing has begun to take the partition away by then. */
@@ -148,8 +164,20 @@ export class Starts {
       // Without a listener the event cannot be seen. It comes with the assignment, or before run() resolves.
       const namedBy = member.ran ? notRunningAt : sim.clock.now
       const hasChosen = sim.clock.now > Math.max(this.chosenAt(claim), namedBy + listenerGraceMs) + sim.noiseMs
-      if (hasChosen && sim.group.state === 'stable') this.settled.set(key, claim)
+      if (hasChosen && sim.group.state === 'stable') this.expectCommit(claim)
       else this.awaitChoice(claim, namedBy)
+    })
+  }
+
+  private expectCommit(claim: Claim) {
+    const { sim } = this
+    const { member, key } = claim
+    const { generation } = sim.group
+    this.settled.set(key, claim)
+    sim.clock.at(sim.clock.now + sim.noiseMs, null, 12, () => {
+      const isUndisturbed = sim.group.generation === generation && sim.group.state === 'stable' && !member.stopping
+      if (isUndisturbed && sim.config.autoCommit && member.paused.size === 0 && sim.group.offsets.get(key) < 0)
+        sim.fail('start is not committed', `${member.name} has settled that of ${key}`, { level: 'strict' })
     })
   }
 
