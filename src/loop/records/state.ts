@@ -6,6 +6,7 @@ import { now, timers } from '../../support/timing'
 import type { Coordinator } from '../group/coordinator'
 import type { Membership } from '../group/membership'
 import type { PartitionState } from './partition-state'
+import { PartitionCounts } from './positions/partition-counts'
 import type { Service } from './service'
 
 /**
@@ -33,6 +34,7 @@ export class RunState {
    * a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
+  readonly partitionCounts: PartitionCounts
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false
   /**
@@ -63,7 +65,9 @@ export class RunState {
     private readonly update: (changed: readonly PartitionState[], isAll: boolean) => void,
     /** Stops the consumer with this error, and makes kafkajs emit its CRASH event. */
     readonly crash: (error: unknown) => void,
-  ) {}
+  ) {
+    this.partitionCounts = new PartitionCounts(service, cluster)
+  }
 
   get isStopped(): boolean {
     return this.stoppedAt !== Number.POSITIVE_INFINITY

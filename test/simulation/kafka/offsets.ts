@@ -1,7 +1,10 @@
 import { partitionKey, type RecordAt } from '../../support/history'
 import type { Clock } from '../runtime/clock'
 
-export type TopicOffsets = { topic: string; partitions: { partition: number; offset: number }[] }
+export type TopicOffsets = {
+  topic: string
+  partitions: { partition: number; offset: number; metadata?: string | null }[]
+}
 
 export class Offsets {
   /** Until this virtual time OffsetFetch responses omit a random half of the requested partitions. Scenarios set it. */
@@ -12,22 +15,34 @@ export class Offsets {
   readonly unmarked = new Set<TopicOffsets[]>()
   /** Is told where a new reader would start now. Without `memberId`, no member has committed that offset. */
   onChange?: (record: RecordAt, memberId?: string) => void
+  /** The broker setting offset.metadata.max.bytes. */
+  maxMetadataBytes = 4096
   /** Is told each committed offset that a member has asked for. */
   onFetch?: (record: RecordAt, member: string) => void
   /** By `topic-partition`: its commits, oldest first. */
-  private readonly commits = new Map<string, (RecordAt & { at: number })[]>()
+  private readonly commits = new Map<string, (RecordAt & { at: number; metadata: string })[]>()
   constructor(private readonly clock: Clock) {}
 
   get(key: string) {
     return this.commits.get(key)?.at(-1)?.offset ?? -1
   }
 
+  metadataOf(key: string) {
+    return this.commits.get(key)?.at(-1)?.metadata ?? ''
+  }
+
+  /** Whether a commit of the package says that the topic once lacked this partition. */
+  showsAsAdded(topic: string, partition: number) {
+    const countOf = (id: number) => Number(/ partitions=(\d+)/.exec(this.metadataOf(`${topic}-${id}`))?.[1])
+    return Array.from({ length: partition }).some((_, id) => countOf(id) <= partition)
+  }
+
   commit(topics: TopicOffsets[], memberId?: string) {
     for (const { topic, partitions } of topics)
-      for (const { partition, offset } of partitions) {
+      for (const { partition, offset, metadata } of partitions) {
         const key = partitionKey({ topic, partition })
         if (!this.commits.has(key)) this.commits.set(key, [])
-        this.commits.get(key)!.push({ topic, partition, offset, at: this.clock.now })
+        this.commits.get(key)!.push({ topic, partition, offset, metadata: metadata ?? '', at: this.clock.now })
         this.onChange?.({ topic, partition, offset }, memberId)
       }
   }

@@ -160,6 +160,7 @@ export const errors = {
   leaderNotAvailable: 5,
   notLeader: 6,
   replicaNotAvailable: 9,
+  offsetMetadataTooLarge: 12,
   loadInProgress: 14,
   coordinatorNotAvailable: 15,
   notCoordinator: 16,

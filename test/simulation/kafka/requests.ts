@@ -142,7 +142,11 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   OffsetCommit(request, { broker, cluster, link, log, respond }) {
     const { clock, group, random, refusals } = cluster
     const existing = request.topics.filter(t => cluster.topics.has(t.topic))
-    const error = coordinatorError(cluster, broker) || refusals.commit || group.commit({ ...request, topics: existing })
+    const isTooLarge = existing.some(t =>
+      t.partitions.some(p => (p.metadata?.length ?? 0) > group.offsets.maxMetadataBytes),
+    )
+    const refusal = refusals.commit || (isTooLarge ? errors.offsetMetadataTooLarge : 0)
+    const error = coordinatorError(cluster, broker) || refusal || group.commit({ ...request, topics: existing })
     const offsets = request.topics.flatMap(t => t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}`))
     log(`generation ${request.generation}: ${offsets.join(' ')}`, error)
     const topics = mapPartitions(request.topics, (topic, { partition }) => ({
@@ -166,7 +170,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
         return { partition, offset: -1, metadata: '', error: errors.unstableOffsetCommit }
       const offset = group.offsets.get(`${topic}-${partition}`)
       group.offsets.onFetch?.({ topic, partition, offset }, link.process.name)
-      return { partition, offset, metadata: '' }
+      return { partition, offset, metadata: group.offsets.metadataOf(`${topic}-${partition}`) }
     }
     respond({ error, topics: error ? [] : mapPartitions(topics, committed) })
   },

@@ -45,6 +45,8 @@ interface Pending extends Commit {
   readonly callbacks: Callback[]
   backoff: Backoff
   isBackingOff: boolean
+  /** Whether it was last sent with the package's metadata (see `PartitionCounts`). */
+  hasCount?: boolean
 }
 
 /**
@@ -132,12 +134,16 @@ export class CommitQueue {
   }
 
   private async request(commits: readonly Pending[]): Promise<void> {
-    const { coordinator } = this.run
+    const { coordinator, partitionCounts } = this.run
     const { identity } = coordinator
-    const requestOf = (some: readonly Pending[]) => ({ ...identity, topics: byTopic(some, ({ entry }) => entry) })
+    const topics = byTopic(commits, pending => {
+      const entry = partitionCounts.addTo(pending.topic, pending.entry)
+      pending.hasCount = entry !== pending.entry
+      return entry
+    })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
     const errors = await coordinator
-      .send(broker => broker.offsetCommit(requestOf(commits)))
+      .send(broker => broker.offsetCommit({ ...identity, topics }))
       .then(byName)
       .then(
         results => commits.map(({ name }) => errorOf(results.get(name))),
@@ -155,13 +161,24 @@ export class CommitQueue {
       if (errors[i]) this.failed(pending, errors[i])
       else this.settle(pending, null)
     })
-    if (accepted.length > 0) this.run.service.events.committed(requestOf(accepted))
+    if (accepted.length > 0)
+      this.run.service.events.committed({ ...identity, topics: byTopic(accepted, ({ entry }) => entry) })
     this.changed.notify()
     this.send()
   }
 
   private failed(pending: Pending, error: unknown): void {
-    const { membership, cluster, coordinator, reporter, stoppedAt } = this.run
+    const { membership, cluster, coordinator, reporter, partitionCounts, stoppedAt } = this.run
+    if (pending.hasCount && typeOf(error) === 'OFFSET_METADATA_TOO_LARGE') {
+      partitionCounts.refused()
+      reporter.featureUnavailable(
+        'OffsetCommit with metadata',
+        error,
+        'a partition that is added while all members are down is read from its end',
+      )
+      this.retry(pending, error, 0)
+      return
+    }
     coordinator.failed(error)
     try {
       if (typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION') {

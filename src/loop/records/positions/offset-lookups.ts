@@ -8,6 +8,7 @@ import { offsetOrNull } from '../commits/committed-offset'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
+import { lookUpAdded } from './added-partitions'
 import type { Lookup, LookupTarget } from './cursor'
 import { known } from './known-log'
 import { lookupOverdueMs, offsetOf } from './offset-responses'
@@ -116,9 +117,13 @@ export class OffsetLookups {
       return coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics, requireStable }))
     })
     const results = byName({ responses: (await Promise.all(requests)).flatMap(({ responses }) => responses) })
+    const mayBeAdded = states.filter(state => state.cursor.isInitializing && this.starts.needsLogEnd(state))
+    const markIfAdded = await lookUpAdded(this.run, mayBeAdded, results)
     return (state: PartitionState) => {
       const committed = offsetOrNull(offsetOf(results, state))
       const purpose = purposes.get(state)
+      this.run.partitionCounts.note(state.topic, results.get(state.name)!.metadata)
+      markIfAdded(state)
       state.backoff.succeeded()
       if (purpose === 'rewind') this.rewinds.committedFound(state, committed)
       else if (purpose === 'early') this.starts.committedFoundEarly(state, committed)

@@ -8,7 +8,10 @@ import type { PartitionState } from '../partition-state'
 export const lookupOverdueMs = 1000
 
 /** The results in an OffsetFetch, ListOffsets or OffsetForLeaderEpoch response, keyed by `topic-partition`. */
-export type OffsetResults = ReadonlyMap<string, { offset: string; error?: unknown; errorCode?: number }>
+export type OffsetResults = ReadonlyMap<
+  string,
+  { offset: string; metadata?: string | null; error?: unknown; errorCode?: number }
+>
 
 /** Returns a partition's offset from a response. Throws if the response omits the partition or has an error for it. */
 export function offsetOf(results: OffsetResults, { name }: PartitionState): bigint {
