@@ -101,8 +101,6 @@ async function main() {
     async eachMessage({ partition, message }) {
       const customer = String(message.key)
       const offset = Number(message.offset)
-      // With a plain assigner, a record can come after its partition was revoked, or before the load has ended.
-      if (!owned.has(partition)) owned.set(partition, new Orders())
       const orders = owned.get(partition)
       // A gap can mean that the cache is behind. The gaps of transactions and compaction also cost a query each.
       if (offset > orders.nextOffset) await orders.catchUp(partition)

@@ -1,6 +1,6 @@
 'use strict'
 // Joins each order with its payment in memory. Both have the same key, so they are in the same partition of their
-// topics, and `coPartitioned` keeps those two partitions in one process. A plain assigner can miss pairs here.
+// topics, and `coPartitioned` keeps those two partitions in one process.
 // Run it with: BROKERS=host:port node examples/join.js
 const { hostname } = require('node:os')
 const { Kafka } = require('kafkajs')

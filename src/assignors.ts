@@ -1,6 +1,6 @@
 import { type Consumer, consumerOf } from './consumer/consumer'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
-import type { AssignorOptions } from './options'
+import type { AssignorOptions, PartitionsCallbackName } from './options'
 import { defaultHandOverMs } from './options/defaults'
 import { validateOptions } from './options/validate'
 import { isSticky } from './planner'
@@ -56,6 +56,21 @@ export interface AssignorFactory {
   (options?: AssignorOptions): Assignor
 }
 
+/** An `AssignorFactory` that keeps kafkajs' loop by default, so the compiler refuses partition callbacks. */
+interface PlainAssignorFactory {
+  (config: AssignerConfig): Assigner
+  (options?: AssignorOptions & { readonly [Name in PartitionsCallbackName]?: undefined }): Assignor
+  (options: AssignorOptions & { readonly keepKafkaJSLoop: false }): Assignor
+  <Options extends AssignorOptions | undefined>(
+    options: Options & (Undecided<NonNullable<Options>> | undefined),
+  ): Assignor
+}
+
+/** Options whose type leaves the loop open, as `AssignorOptions` does, are checked only at run time. */
+type Undecided<Options> = false extends Options['keepKafkaJSLoop' & keyof Options] ? unknown : NeedsLoop
+
+type NeedsLoop = 'valid options; partition callbacks need cooperativeStickyAssignor(), or keepKafkaJSLoop: false'
+
 /**
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
  * Partitions that do not move are consumed throughout a rebalance. Any client with this protocol can share the group.
@@ -66,7 +81,8 @@ export interface AssignorFactory {
  * - With kafkajs' own `roundRobin` as the second assigner, the consumer stays cooperative.
  * - With one of this package's eager assignors, the consumer gives up all its partitions at each rebalance, like the
  *   Java consumer.
- * - With a custom assigner, the consumer logs a warning and keeps kafkajs' loop, like a plain assigner.
+ * - With a custom assigner, the consumer logs a warning and keeps kafkajs' loop, like a plain assigner. If the
+ *   assignor has a partition callback, `run()` rejects instead.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -81,7 +97,7 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
-export const stickyAssignor = factory('stickyAssignor', 'sticky')
+export const stickyAssignor: PlainAssignorFactory = factory('stickyAssignor', 'sticky')
 
 /**
  * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's
@@ -91,7 +107,7 @@ export const stickyAssignor = factory('stickyAssignor', 'sticky')
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
-export const rangeAssignor = factory('rangeAssignor', 'range')
+export const rangeAssignor: PlainAssignorFactory = factory('rangeAssignor', 'range')
 
 /**
  * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner,
@@ -101,7 +117,7 @@ export const rangeAssignor = factory('rangeAssignor', 'range')
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
-export const roundRobinAssignor = factory('roundRobinAssignor', 'roundrobin')
+export const roundRobinAssignor: PlainAssignorFactory = factory('roundRobinAssignor', 'roundrobin')
 
 function factory(name: string, strategy: Strategy): AssignorFactory {
   function create(config: AssignerConfig): Assigner

@@ -242,7 +242,7 @@ test('every line that names a source stands directly above a code block', () => 
 test('every source file that docs/maintainers/architecture.md names exists', () => {
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).map(file => `/src/${file}`)
   const named = found(read('docs/maintainers/architecture.md'), /([\w-][\w/-]*\.ts)\b/g)
-  expect(named).toContain('src/assignors.ts')
+  expect(named).toContain('src/plain/assigner.ts')
   expect(named.filter(name => !files.some(file => file.endsWith(`/${name}`)))).toEqual([])
 })
 

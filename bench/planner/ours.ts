@@ -45,9 +45,9 @@ async function leader() {
     ]),
   )
   const topics = { read: async () => ({ found, failed: new Map() }) }
-  const reporter = { warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
+  const reporter = { groupId: 'bench', warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
   const never = { wasAdded: () => false, isNew: () => false }
-  const groupLeader = new Leader(topics, { groupId: 'bench', generation: 1 }, reporter, never, never, {
+  const groupLeader = new Leader(topics, { generation: 1 }, reporter, never, never, {
     strategies: ['sticky'],
   })
   const runs: { times: number[]; stalls: number[] } = { times: [], stalls: [] }

@@ -8,7 +8,6 @@ import {
   hold,
   recipes,
   startWorking,
-  type Testbed,
   testRecipe,
   waitForReplica,
 } from '../../test/support/postgres-recipe'
@@ -18,25 +17,17 @@ import { expectStopDuringStart, linesOf, stopsDuringStart } from '../../test/sup
 
 const writesOf = (member: Program) => linesOf(member, /^wrote/).map(line => Number(line.split(' ')[1]))
 
-const freezesInTransaction = (env: Record<string, string>) => async (bed: Testbed) => {
-  const frozen = await startWorking(bed, env)
+testRecipe('own-offsets.js', 'a member frozen in a transaction blocks nobody, and counts nothing twice', async bed => {
+  const frozen = await startWorking(bed)
   await freezeInWrite(bed, frozen, { table: 'consumer_offsets' })
-  const other = bed.start(env)
+  const other = bed.start()
   await bed.expectEachRecordOnce()
   frozen.child.kill('SIGCONT')
   await bed.settled(2)
   expect(await bed.exitOf(other, 'SIGTERM')).toBe(0)
   await bed.send()
   await bed.expectEachRecordOnce()
-}
-
-const throughFreeze = 'a member frozen in a transaction blocks nobody, and counts nothing twice'
-testRecipe('own-offsets.js', throughFreeze, freezesInTransaction({}))
-testRecipe(
-  'own-offsets.js',
-  `on kafkajs' loop, ${throughFreeze}`,
-  freezesInTransaction({ KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' }),
-)
+})
 
 testRecipe('own-offsets.js', 'a record counts once if its COMMIT times out but succeeds', async bed => {
   const member = await startWorking(bed)

@@ -60,12 +60,6 @@ const changesMembers = (env: Record<string, string>) => async (bed: Testbed) => 
 }
 
 const throughChanges = 'each record is stored once as members are added, stopped and killed'
-testRecipe(
-  'buffer.js',
-  `on kafkajs' loop, ${throughChanges}`,
-  changesMembers({ KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' }),
-)
-
 for (const recipe of cooperativeRecipes) {
   testRecipe(recipe, throughChanges, changesMembers({ MAX_RECORDS: '10' }))
 

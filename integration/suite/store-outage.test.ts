@@ -6,14 +6,10 @@ import { startGroup } from '../../test/support/shared-kafka'
 import { until } from '../../test/support/wait'
 import { temporaryDirectory } from '../../test/support/watchdog'
 
-test.each([false, true])('no member crashes while the store is away (keepKafkaJSLoop: %p)', async keepKafkaJSLoop => {
+test('no member crashes while the store is away', async () => {
   const store = join(temporaryDirectory('store'), 'state')
   writeFileSync(store, '')
-  const group = await startGroup({
-    topics: { [`store-outage-${keepKafkaJSLoop}`]: 3 },
-    store,
-    options: { keepKafkaJSLoop },
-  })
+  const group = await startGroup({ topics: { 'store-outage': 3 }, store })
   const [leaving, ...others] = await group.add('a', 'b', 'c')
   await group.settled()
 

@@ -1,6 +1,6 @@
-import { isOfInstance } from '../loop/group/coordinator'
 import { partitionsOf } from '../planner/input/numbered-group'
 import type { PlanRequest } from '../planner/types'
+import { isOfInstance } from '../protocol/member-ids'
 
 /** The members and topics that a plan was computed for. The leader compares two of these to report what has changed. */
 export interface PlannedGroup {

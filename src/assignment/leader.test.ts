@@ -24,7 +24,7 @@ function createLeader(failed = new Map<string, number>()) {
   }
   const never = { wasAdded: () => false, isNew: () => false }
   return {
-    leader: new Leader({ read }, { groupId: 'g', generation: 2 }, reporter, never, never, { strategies: ['sticky'] }),
+    leader: new Leader({ read }, { generation: 2 }, reporter, never, never, { strategies: ['sticky'] }),
     lines,
   }
 }
@@ -134,7 +134,9 @@ test('a plan is traced and timed', async () => {
   start.subscribe(traced)
   const plan = await createLeader().leader.plan('range', [member('a')])
   start.unsubscribe(traced)
-  expect(traced.mock.calls).toMatchObject([[{ groupId: 'g', strategy: 'range', members: 1 }, expect.anything()]])
+  expect(traced.mock.calls).toMatchObject([
+    [{ groupId: 'orders-service', strategy: 'range', members: 1 }, expect.anything()],
+  ])
   expect(plan!.report!.planMs).toBe(7)
 })
 

@@ -1,9 +1,8 @@
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { Cluster } from '../cluster/cluster'
 import { topicErrors } from '../cluster/codes'
 import { kindOf } from '../cluster/failures'
+import type { KnownTopics } from '../cluster/known-topics'
 import type { GroupMember, MemberAssignment } from '../cluster/requests'
-import type { Coordinator } from '../loop/group/coordinator'
 import type { AssignorOptions } from '../options'
 import { isSticky, planBy, planInSlices } from '../planner'
 import { partitionsWhere } from '../planner/partition-lists'
@@ -17,10 +16,10 @@ import type { Reporter } from '../report/reporter'
 import { describeError } from '../support/errors'
 import { now, timers, yieldToEventLoop } from '../support/timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
-import type { Gains } from './gains'
-import { LastOwners, type MemberHistory } from './owners'
+import type { Gains } from './moves/gains'
+import { LastOwners, type MemberHistory } from './moves/owners'
 import { type Subscription, toBuffer } from './subscription'
-import { type MetadataSource, type TopicRacks, type TopicStates, withoutRacks } from './topics'
+import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 import { UnitWarnings } from './units'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
@@ -80,10 +79,10 @@ export class Leader {
   private readonly remembered = new Map<string, Remembered>()
 
   constructor(
-    private readonly topics: { read(topics: Iterable<string>, via?: MetadataSource): Promise<TopicStates> },
-    private readonly coordinator: Pick<Coordinator, 'groupId' | 'generation'>,
-    private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
-    private readonly cluster: Pick<Cluster, 'wasAdded'>,
+    private readonly topics: { read(topics: Iterable<string>): Promise<TopicStates> },
+    private readonly round: { readonly generation: number },
+    private readonly reporter: Pick<Reporter, 'groupId' | 'warn' | 'warnOnce' | 'forget' | 'error'>,
+    private readonly cluster: Pick<KnownTopics, 'wasAdded'>,
     private readonly gains: Pick<Gains, 'isNew'>,
     private readonly subscription: Pick<Subscription, 'strategies'>,
   ) {
@@ -99,19 +98,16 @@ export class Leader {
   }
 
   /**
-   * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. A malformed
+   * Computes all members' assignments. Throws only if the topics' metadata cannot be requested. A malformed
    * subscription never causes an exception, because the same bytes would crash each new leader in turn. After any other
    * error the result is null, and the caller has to start another round.
    *
    * @param previous the leader and the protocol of this member's previous round, as far as they are known
-   * @param round the generation and the coordinator connection of the current round. Needed only if kafkajs has sent
-   * the JoinGroup, because `Coordinator` then knows neither.
    */
   async plan(
     strategy: Strategy,
     members: readonly GroupMember[],
     previous: { readonly leaderId?: string; readonly protocol: string | null } = { protocol: strategy },
-    round?: { readonly generation: number; readonly via: MetadataSource | undefined },
   ): Promise<GroupPlan | null> {
     const start = timers.now()
     const logFailure = (error: unknown, consequence: string) =>
@@ -123,7 +119,7 @@ export class Leader {
     try {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
       this.warnOfMembers(group.unreadable)
-      const topics = new Map(await this.readTopics(group.topics, round?.via))
+      const topics = new Map(await this.readTopics(group.topics))
       const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
       for (const [topic, racks] of topics) {
@@ -133,7 +129,7 @@ export class Leader {
         if (racks && !racksMatter) topics.set(topic, withoutRacks(racks.length))
       }
       const request = { strategy, topics: specs, members: group.members, evenTopics: this.evenTopics }
-      const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
+      const trace = { groupId: this.reporter.groupId, strategy, members: members.length }
       const current = plannedGroup(request)
       let planFailed = false
       const planning = planChannel.tracePromise(() => planInSlices(request, yieldToEventLoop), trace)
@@ -145,7 +141,7 @@ export class Leader {
       // Under kafkajs' protocol, even an assignor that rejects `coPartitioned` makes sticky plans.
       if (isSticky(strategy) && this.subscription.strategies.some(isSticky))
         this.unitWarnings.check(request, previous.protocol)
-      const { generation } = round ?? this.coordinator
+      const { generation } = this.round
       const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       const { moved: _, ...planReport } = plan.report
@@ -253,8 +249,8 @@ export class Leader {
     return entries
   }
 
-  private async readTopics(names: ReadonlySet<string>, via?: MetadataSource): Promise<GroupPlan['topics']> {
-    const { found, failed } = await this.topics.read(names, via)
+  private async readTopics(names: ReadonlySet<string>): Promise<GroupPlan['topics']> {
+    const { found, failed } = await this.topics.read(names)
     const before = this.knownTopics
     const olderOf = (topic: string) => (failed.get(topic) === topicErrors.unknown ? null : before.get(topic))
     this.knownTopics = new Map([...names].map(topic => [topic, found.get(topic) ?? olderOf(topic) ?? null]))

@@ -1,13 +1,11 @@
-// The steps that a member takes after its SyncGroup has succeeded. They are shared by this package's own member
-// (rounds.ts) and by the member that runs on kafkajs' loop (kafkajs/kafkajs-loop/). Both call the steps in the order of
-// this file, and update their own state in between.
+// The steps that a member takes after its SyncGroup has succeeded, on either loop, in their order.
 
 import type { JoinGroupResponse } from '../cluster/requests'
-import type { Group } from '../loop/group/group'
 import { decodeAssignment, describeProblem, noAssignmentExtension, stockName } from '../protocol'
 import type { RoundTimes } from '../report/finished-rebalance'
 import type { Round, SyncedRound } from '../report/reporter'
 import { now } from '../support/timing'
+import type { Assignment } from './assignment'
 import type { GroupPlan } from './leader'
 import type { LastAssignment } from './subscription'
 import { reportSplitUnit } from './units'
@@ -22,7 +20,7 @@ export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | '
 
 /** If this member has made the plan, remembers and logs it. The plan is in effect even if the member stops now. */
 export function acceptPlan(
-  { reporter }: Pick<Group, 'reporter'>,
+  { reporter }: Pick<Assignment, 'reporter'>,
   { generationId: generation, groupProtocol: protocol, reason }: JoinedRound,
   plan: GroupPlan | null,
   times: RoundTimes,
@@ -32,7 +30,10 @@ export function acceptPlan(
 }
 
 /** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */
-export function readAssignment({ subscription, reporter }: Pick<Group, 'subscription' | 'reporter'>, bytes: Buffer) {
+export function readAssignment(
+  { subscription, reporter }: Pick<Assignment, 'subscription' | 'reporter'>,
+  bytes: Buffer,
+) {
   const { partitions: received, extension = noAssignmentExtension, problem } = decodeAssignment(bytes)
   // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
   if (problem && problem.reason !== 'empty')
@@ -46,7 +47,7 @@ export function readAssignment({ subscription, reporter }: Pick<Group, 'subscrip
   return { received, assigned: subscription.subscribed(received), extension: { ...extension, added, incoming } }
 }
 
-interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss'> {
+interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss' | 'callbackMs'> {
   readonly joined: JoinedRound
   readonly synced: SyncedRound
   /** The member's previous round in the same `run()`. */
@@ -55,10 +56,10 @@ interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSL
 
 /** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
 export function keepAssignment(
-  group: Pick<Group, 'subscription' | 'gains' | 'leader' | 'callbacks' | 'cluster' | 'reporter'>,
-  { joined, synced, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss }: Outcome,
+  group: Assignment,
+  { joined, synced, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss, callbackMs }: Outcome,
 ): Round {
-  const { subscription, leader, callbacks } = group
+  const { subscription, leader } = group
   const { memberId, leaderId, joinMs } = joined
   const gains = group.gains.count(synced.protocol, assigned, joined.claimed)
   // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
@@ -74,16 +75,11 @@ export function keepAssignment(
     isKafkaJSLoop,
     durationMs: now() - joined.startedAt,
     joinMs,
-    callbackMs: callbacks.takeSpentMs(),
+    callbackMs,
     afterLoss,
     before: previous?.assigned ?? [],
     assigned,
     gains,
     splitUnit: reportSplitUnit(subscription.coPartitioned, assigned, group),
   }
-}
-
-/** Reports the round to the log, the metrics and `onRebalance`. Call it once `status()` shows the new assignment. */
-export function reportRound({ reporter, callbacks }: Pick<Group, 'reporter' | 'callbacks'>, round: Round): void {
-  callbacks.rebalanced(reporter.rebalanced(round))
 }

@@ -1,7 +1,6 @@
-import { nameOf } from '../cluster/by-topic'
-import type { Cluster } from '../cluster/cluster'
+import { listOf, nameOf } from '../cluster/by-topic'
+import type { KnownTopics } from '../cluster/known-topics'
 import type { GroupMember, GroupProtocol } from '../cluster/requests'
-import { listOf, type Partition, type Partitions } from '../loop/group/partitions'
 import type { AssignorOptions } from '../options'
 import type { Strategy } from '../planner/types'
 import {
@@ -15,6 +14,7 @@ import {
   type SubscriptionExtension,
   stockName,
 } from '../protocol'
+import { checkSubscription } from './units'
 
 export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked'>
 
@@ -37,6 +37,20 @@ export interface LastAssignment {
   readonly partitions: readonly PartitionList[]
 }
 
+interface HeldPartition {
+  readonly topic: string
+  readonly id: number
+  readonly name: string
+  /** Whether this member's metadata have ever listed the partition. */
+  readonly wasInMetadata: boolean
+}
+
+/** The partitions that a member may still process while it joins, and those of them that are not being revoked. */
+export interface Holdings {
+  readonly held: readonly HeldPartition[]
+  readonly assigned: readonly HeldPartition[]
+}
+
 type SubscriptionOptions = Pick<AssignorOptions, 'rackId' | 'coPartitioned'>
 
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
@@ -47,27 +61,35 @@ export class Subscription {
   #topics: readonly string[] = []
   #strategies: readonly string[] = []
   #last: LastAssignment | null = null
-  /** The `Partition` objects that this member had for `last`. Empty if `last` was inherited from a crashed process. */
-  #lastHeld: readonly Partition[] = []
+  /** The partitions that this member held for `last`. Empty if `last` was inherited from a crashed process. */
+  #lastHeld: readonly HeldPartition[] = []
   #revoked: readonly PartitionList[] = []
 
   constructor(
-    private readonly partitions: Partitions,
-    private readonly cluster: Cluster,
+    private readonly partitions: Holdings,
+    private readonly cluster: KnownTopics,
+    /** Leaves out the topics whose `subscribe()` has failed. */
+    private readonly readable = (topics: readonly string[]) => topics,
   ) {}
 
   configure(strategies: readonly string[], options: SubscriptionOptions = {}): void {
     this.#strategies = strategies
     this.#options = options
-    this.#firstTopics = new Map(this.coPartitioned.flatMap(list => list.map(topic => [topic, list[0]!] as const)))
+    const lists = options.coPartitioned ?? []
+    this.#firstTopics = new Map(lists.flatMap(list => list.map(topic => [topic, list[0]!] as const)))
   }
 
   subscribe(topics: readonly string[]): void {
     this.#topics = topics
   }
 
+  /** Throws if the service has asked for only a part of a `coPartitioned` list. A failed `subscribe()` has asked too. */
+  check(topics = this.#topics): void {
+    checkSubscription(this.#options.coPartitioned ?? [], topics)
+  }
+
   get topics(): readonly string[] {
-    return this.#topics
+    return this.readable(this.#topics)
   }
 
   /** The names of this package's assignors in the consumer's `partitionAssigners`, in their order. */
@@ -76,11 +98,11 @@ export class Subscription {
   }
 
   get coPartitioned(): readonly (readonly string[])[] {
-    return this.#options.coPartitioned ?? []
+    return (this.#options.coPartitioned ?? []).map(this.readable).filter(list => list.length > 1)
   }
 
   /** A key that the partitions of one unit share (see units.ts). */
-  readonly unitOf = ({ topic, id }: Partition): string => nameOf(this.#firstTopics.get(topic) ?? topic, id)
+  readonly unitOf = ({ topic, id }: HeldPartition): string => nameOf(this.#firstTopics.get(topic) ?? topic, id)
 
   /** The last assignment, which the member reports when it rejoins. */
   get last(): LastAssignment | null {

@@ -1,7 +1,5 @@
 import { legalName, topicErrors } from '../cluster/codes'
-import { isTransient } from '../cluster/failures'
 import type { Broker, MetadataResponse, PartitionMetadata } from '../cluster/requests'
-import type { Coordinator } from '../loop/group/coordinator'
 import { now } from '../support/timing'
 
 /** For how long a broker's rack is remembered after the metadata last listed that broker, or a replica on it. */
@@ -12,6 +10,7 @@ export type TopicRacks = readonly (readonly (string | null)[])[]
 
 export const withoutRacks = (partitions: number): TopicRacks => Array.from({ length: partitions }, () => [])
 
+/** Its requests must never create a topic, and must not reject for the error of one topic. */
 export type MetadataSource = Pick<Broker, 'metadata'>
 
 export interface TopicStates {
@@ -29,15 +28,13 @@ export class Topics {
    */
   private readonly racks = new Map<number, { readonly rack: string | null; namedAt: number }>()
 
-  constructor(private readonly coordinator: Coordinator) {}
+  constructor(private readonly source: MetadataSource) {}
 
   /**
-   * Requests the metadata of `topics` from the coordinator, and retries transient failures. Illegal topic names are
-   * reported in `failed` without being sent, so that one member's bad subscription cannot make the whole request fail.
-   *
-   * @param via a connection to the coordinator to try first. Another connection is opened only if `via` fails.
+   * Requests the metadata of `topics`. Illegal topic names are reported in `failed` without being sent, so that one
+   * member's bad subscription cannot make the whole request fail.
    */
-  async read(topics: Iterable<string>, via?: MetadataSource): Promise<TopicStates & { response?: MetadataResponse }> {
+  async read(topics: Iterable<string>): Promise<TopicStates & { response?: MetadataResponse }> {
     const found = new Map<string, TopicRacks>()
     const failed = new Map<string, number>()
     const legal: string[] = []
@@ -46,18 +43,13 @@ export class Topics {
       else failed.set(topic, topicErrors.invalid)
     // Without a legal topic name nothing is sent, as a Metadata request with an empty list would return all topics.
     if (legal.length === 0) return { found, failed }
-    const response = await this.request(legal, via)
+    const response = await this.source.metadata(legal)
     this.updateRacks(response)
     for (const { topic, topicErrorCode, partitionMetadata } of response.topicMetadata)
       if (partitionMetadata.length > 0) found.set(topic, this.racksOf(partitionMetadata))
       else failed.set(topic, topicErrorCode || topicErrors.leaderNotAvailable)
     for (const topic of legal) if (!found.has(topic) && !failed.has(topic)) failed.set(topic, topicErrors.unknown)
     return { found, failed, response }
-  }
-
-  private request(topics: string[], via?: MetadataSource): Promise<MetadataResponse> {
-    const send = () => this.coordinator.sendWithRetries(broker => broker.metadata(topics))
-    return via?.metadata(topics).catch(error => (isTransient(error) ? send() : Promise.reject(error))) ?? send()
   }
 
   private updateRacks({ brokers, topicMetadata }: MetadataResponse): void {

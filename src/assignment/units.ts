@@ -3,7 +3,7 @@
 // (src/planner/sticky/co-partitioning.ts). This file has the related checks that members and the leader make.
 
 import { nameOf } from '../cluster/by-topic'
-import type { Cluster } from '../cluster/cluster'
+import type { KnownTopics } from '../cluster/known-topics'
 import { isSticky } from '../planner'
 import { partitionsOf } from '../planner/input/numbered-group'
 import { sizeOf } from '../planner/partition-lists'
@@ -37,7 +37,7 @@ export function checkSubscription(lists: Lists, topics: readonly string[]): void
 export function reportSplitUnit(
   lists: Lists,
   assigned: readonly PartitionList[],
-  { cluster, reporter }: { cluster: Pick<Cluster, 'partitions'>; reporter: Reporter },
+  { cluster, reporter }: { cluster: Pick<KnownTopics, 'partitions'>; reporter: Reporter },
 ): string | null {
   if (lists.length === 0) return null
   const idsOf = new Map(assigned.map(({ topic, partitions }) => [topic, new Set(partitions)]))

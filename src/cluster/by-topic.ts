@@ -23,3 +23,9 @@ export const byName = <Result>({ responses }: PartitionResults<Result>) =>
 /** The error of one partition in a response, if any. A partition that the response omits gets a retriable error. */
 export const errorOf = (result: { error?: unknown } | undefined): unknown =>
   result ? result.error : retriableError('The response leaves the partition out')
+
+export const listOf = (partitions: readonly { readonly topic: string; readonly id: number }[]): ByTopic<number> =>
+  byTopic(
+    partitions.toSorted((a, b) => a.id - b.id),
+    ({ id }) => id,
+  ).sort((a, b) => (a.topic < b.topic ? -1 : 1))

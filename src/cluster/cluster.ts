@@ -1,18 +1,14 @@
 import { Condition, now, whileOverdue, within } from '../support/timing'
-import { legalName, topicErrors } from './codes'
+import { legalName } from './codes'
 import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from './connection'
 import { Backoff, backoffMs, connectionClosed, kindOf, typeOf } from './failures'
-import type { Address, Broker, MetadataResponse, PartitionMetadata } from './requests'
+import { KnownTopics } from './known-topics'
+import type { Address, Broker, MetadataResponse } from './requests'
 
 /** A broker that is silent for this long may be frozen, so `sendToAny` sends the request to a second broker too. */
 const hedgeMs = 500
 /** Metadata refreshes less than this far apart suggest a lasting problem, so `refresh` backs off longer each time. */
 const sameFailureMs = 3000
-/**
- * How long an added partition counts as new. A new partition without a committed offset is read from its first record.
- * That must end, or an application that never commits would read it from the start whenever it moves to another member.
- */
-const newForMs = 300_000
 /** How long after its last request a connection is kept, if the metadata do not list its address. */
 const unlistedMs = 60_000
 
@@ -34,13 +30,10 @@ export interface MetadataListener {
  * kafkajs' own broker pool is not used, because it sleeps up to 30 s between attempts, waits for a frozen broker while
  * others would respond, and fails a whole response for one partition without a leader.
  */
-export class Cluster {
+export class Cluster extends KnownTopics {
   brokers: ReadonlyMap<number, Address> = new Map()
   /** When the last response from any broker arrived, by `now()`. A response with an error code counts too. */
   respondedAt = 0
-  private readonly topics = new Map<string, readonly PartitionMetadata[]>()
-  /** By topic: its partition count (`size`), the count `before` partitions were added and when that was seen (`at`). */
-  private readonly growth = new Map<string, { size: number; before: number; at: number }>()
   /** The topics for which `refresh` requests metadata. Null before `open()` and after `close()`. */
   private subscribed: readonly string[] | null = null
   private listener: MetadataListener | undefined
@@ -64,9 +57,10 @@ export class Cluster {
 
   constructor(
     private readonly createConnection: Connect,
-    /** The consumer's `metadataMaxAge`, in ms. */
-    readonly maxAgeMs: number,
-  ) {}
+    maxAgeMs: number,
+  ) {
+    super(maxAgeMs)
+  }
 
   /** Creates a connection whose responses update `respondedAt`. The caller has to close it; `close()` does not. */
   connect(address: Address | null, options?: ConnectionOptions): Connection {
@@ -102,24 +96,8 @@ export class Cluster {
     this.closing.notify()
   }
 
-  /** Returns the cached metadata of a topic's partitions, indexed by partition id. Empty for an unknown topic. */
-  partitions(topic: string): readonly PartitionMetadata[] {
-    return this.topics.get(topic) ?? []
-  }
-
   leaderOf(topic: string, id: number): Address | undefined {
     return this.brokers.get(this.partitions(topic)[id]?.leader ?? -1)
-  }
-
-  /** Whether the partition counts as new, because this consumer has recently seen its topic grow to include it. */
-  wasAdded(topic: string, id: number): boolean {
-    return id >= (this.oldSize(topic) ?? Number.POSITIVE_INFINITY)
-  }
-
-  /** A topic's partition count before partitions were added, or its current count once those are no longer new. */
-  private oldSize(topic: string): number | undefined {
-    const growth = this.growth.get(topic)
-    return growth && (now() - growth.at > newForMs + 2 * this.maxAgeMs ? growth.size : growth.before)
   }
 
   /** Sends a request to one broker, without retries. A null address means a bootstrap broker. */
@@ -250,20 +228,7 @@ export class Cluster {
     // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
     if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
     this.closeUnlisted()
-    for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {
-      // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so
-      // that the next Fetch is still sent and fails with the authorization error, which the user then sees.
-      if (topicErrorCode === topicErrors.unauthorized) continue
-      const size = partitionMetadata.length
-      // An array is used, because building a Map is slow with thousands of partitions.
-      const byId = new Array<PartitionMetadata>(size)
-      for (const partition of partitionMetadata) byId[partition.partitionId] = partition
-      this.topics.set(topic, byId)
-      // A topic that has shrunk was deleted and created again, so its former size says nothing about what is new.
-      if (size > 0 && size < (this.oldSize(topic) ?? 0)) this.growth.delete(topic)
-      if (size > (this.growth.get(topic)?.size ?? 0))
-        this.growth.set(topic, { size, before: this.oldSize(topic) ?? size, at: now() })
-    }
+    this.updateTopics(topicMetadata)
     this.listener?.refreshed()
   }
 

@@ -1,48 +1,51 @@
-import { Cluster } from '../cluster/cluster'
 import type { Assigner, AssignerConfig } from '../kafkajs/assigner-types'
 import { assume } from '../kafkajs/assumptions'
 import { clientIdOf } from '../kafkajs/client'
+import type { ConsumerParts } from '../kafkajs/consumer-parts'
+import { watchSubscribe } from '../kafkajs/failed-subscriptions'
 import type { KafkaJSCluster, Modules, Runner } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
-import { metadataMaxAgeOf } from '../kafkajs/settings'
-import { createGroup, type Group } from '../loop/group/group'
+import { wrap } from '../kafkajs/steps'
 import { hookRunner } from '../loop/hook'
-import { OwnLoopMode } from '../loop/own-loop'
-import { patchCluster, patchPools, workaroundsFor } from '../loop/patches'
-import { connectionsOf } from '../loop/sockets/connection'
-import { ServiceFunctions } from '../loop/workarounds/service-functions'
+import { OwnLoop } from '../loop/own-loop'
 import type { AssignorOptions } from '../options'
 import { mergeOptions } from '../options/validate'
-import { KafkaJSLoopMode } from '../plain/kafkajs-loop'
-import { namesOf } from '../planner/partition-lists'
+import { PlainAssigner } from '../plain/assigner'
 import type { Strategy } from '../planner/types'
 import { Reporter } from '../report/reporter'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { guardedBy } from '../support/background'
-import { StickyAssignorError } from '../support/errors'
+import { describeError, StickyAssignorError } from '../support/errors'
 import { invalidOption } from '../support/option-checks'
 import { hasMockTimers } from '../support/timing'
-import { type Fallback, fallbackUnless, isPlainByDefault, refuseOwnLoop, requestedFallback } from './fallback'
-
-const hookBypassed: Fallback = { reason: 'internals', missing: 'Runner.prototype.start' }
+import {
+  type Fallback,
+  fallbackUnless,
+  isPlainByDefault,
+  refuseCallbacks,
+  refuseOwnLoop,
+  requestedFallback,
+  warnOfFallback,
+  warnOfIgnoredOptions,
+} from './fallback'
 
 /**
- * Creates this package's objects for one kafkajs consumer, and chooses the mode: this package's own consume loop, or
- * kafkajs' loop. All assigners of the kafkajs consumer share one instance, which the first creates.
+ * Chooses who runs one kafkajs consumer: kafkajs, with a `PlainAssigner`, or this package's `OwnLoop`. All assigners of
+ * the kafkajs consumer share one instance, which the first creates.
  */
 export class Consumer {
-  private readonly group: Group
-  private mode: OwnLoopMode | KafkaJSLoopMode
+  private readonly parts: ConsumerParts
+  private mode: PlainAssigner | OwnLoop
+  /** Why kafkajs runs the consumer; undefined while this package does. */
+  private fallback: Fallback | undefined
+  private readonly strategies: Strategy[] = []
   private options: AssignorOptions
   /** The strategy of the first assignor, if that assignor keeps kafkajs' loop only by default. */
   private readonly plainByDefault: Strategy | null
+  /** The error with which `run()` has refused the partition callbacks. */
+  private refusal: unknown
 
-  constructor(
-    { groupId, logger }: AssignerConfig,
-    private readonly kafkajs: KafkaJSCluster,
-    first: Strategy,
-    options: AssignorOptions,
-  ) {
+  constructor({ groupId, logger }: AssignerConfig, cluster: KafkaJSCluster, first: Strategy, options: AssignorOptions) {
     this.plainByDefault = options.keepKafkaJSLoop === undefined && isPlainByDefault(first) ? first : null
     this.options = this.plainByDefault ? { ...options, keepKafkaJSLoop: true } : options
     guardLogger(logger)
@@ -50,77 +53,94 @@ export class Consumer {
     reporter.configure(options)
     const inBackground = guardedBy(error => {
       reporter.internalError(error)
-      this.ownLoop?.crash(error)
+      if (this.mode instanceof OwnLoop) this.mode.crash(error)
     })
-    inBackground(async () => reporter.setClientId(await clientIdOf(kafkajs)))
+    inBackground(async () => reporter.setClientId(await clientIdOf(cluster)))
+    this.parts = { cluster, reporter, inBackground, readable: watchSubscribe(cluster) }
+    this.fallback =
+      requestedFallback(this.options, reporter) ??
+      fallbackUnless(() => {
+        assume({ cluster })
+        hookRunner(cluster, (runner, modules) => this.start(runner, modules))
+      })
+    this.mode = this.fallback
+      ? new PlainAssigner(this.parts)
+      : new OwnLoop(this.parts, logger, coordinator => this.plain().observe(coordinator))
+  }
 
-    let fallback = requestedFallback(this.options, reporter) ?? fallbackUnless(() => assume({ cluster: kafkajs }))
-    const isRunning = () => this.ownLoop?.isRunning ?? false
-    const sessionMs = () => this.ownLoop?.sessionMs ?? 0
-    const workarounds = fallback ? undefined : workaroundsFor(kafkajs, new ServiceFunctions(isRunning, reporter))
-    const connections = connectionsOf(kafkajs, patchPools(kafkajs, workarounds), sessionMs, inBackground, reporter)
-    patchCluster(kafkajs, workarounds, connections, () => this.mode.steps)
-    fallback ??= fallbackUnless(() => hookRunner(kafkajs, (runner, modules) => this.start(runner, modules)))
-
-    this.group = createGroup(new Cluster(connections.connect, metadataMaxAgeOf(kafkajs)), reporter, inBackground)
-    this.mode = fallback
-      ? new KafkaJSLoopMode(this.group, kafkajs, fallback, () => this.options)
-      : new OwnLoopMode(this.group, logger, coordinator => this.fallBack(hookBypassed).observe(coordinator))
+  /** Creates the object that kafkajs expects of an assigner. Only kafkajs' own loop calls its methods. */
+  assigner(name: Strategy, options: AssignorOptions): Assigner {
+    // The callbacks come first, because the advice for the other options is no way out for a service with callbacks.
+    if (this.fallback) refuseCallbacks(this.fallback, this.plainByDefault, options)
+    if (this.plainByDefault) refuseOwnLoop(this.plainByDefault, name, options)
+    this.options = mergeOptions(this.options, options)
+    this.strategies.push(name)
+    this.parts.reporter.configure(this.options)
+    this.mode.configure(this.strategies, this.options)
+    return {
+      name,
+      // The version of Kafka's ConsumerProtocolSubscription format in which `protocol` encodes the subscription.
+      version: 3,
+      protocol: ({ topics }) => this.plain().protocol(name, topics),
+      assign: ({ members }) => this.plain().assign(members),
+    }
   }
 
   status(): ConsumerStatus {
     const status = this.mode.status()
-    const overdue = status.healthy && this.group.assignedCalls.describeOverdue(namesOf(this.mode.assigned))
-    return overdue ? { ...status, reason: overdue } : status
+    return this.refusal ? { ...status, healthy: false, reason: describeError(this.refusal) } : status
   }
 
   handOver(timeoutMs: number): Promise<HandOverResult> {
     return this.mode.handOver(timeoutMs)
   }
 
-  /**
-   * Creates the assigner object that kafkajs expects. kafkajs calls its `protocol` and `assign` methods only if
-   * kafkajs runs its own consume loop.
-   */
-  assigner(name: Strategy, options: AssignorOptions): Assigner {
-    const { reporter, callbacks, subscription, leader } = this.group
-    if (this.plainByDefault) refuseOwnLoop(this.plainByDefault, name, options)
-    this.options = mergeOptions(this.options, options)
-    reporter.configure(this.options)
-    callbacks.configure(this.options)
-    leader.configure(this.options)
-    subscription.configure([...subscription.strategies, name], this.options)
-    return {
-      name,
-      // The version of Kafka's ConsumerProtocolSubscription format in which `protocol` below encodes the subscription.
-      version: 3,
-      protocol: ({ topics }) => {
-        subscription.subscribe(topics)
-        return subscription.encodeFor(name)
-      },
-      assign: ({ members }) => this.fallBack(hookBypassed).assign(members),
-    }
-  }
-
+  /** Called for each `run()` and restart. Returns null to let kafkajs run its own loop. */
   private start(runner: Runner, modules: Modules): Promise<void> | null {
-    if (!this.ownLoop) return null
-    const started = this.ownLoop.start(runner, modules, this.options)
+    if (!(this.mode instanceof OwnLoop)) return null
+    const started = this.mode.start(runner, modules)
     if (!('reason' in started)) return started
-    this.fallBack(started)
+    this.fallBack(this.mode, started)
     return null
   }
 
-  /**
-   * Switches permanently to kafkajs' own consume loop. If the consumer has switched already, the first reason is kept.
-   */
-  private fallBack(fallback: Fallback): KafkaJSLoopMode {
-    if (this.mode instanceof OwnLoopMode)
-      this.mode = new KafkaJSLoopMode(this.group, this.kafkajs, fallback, () => this.options)
-    return this.mode
+  /** The plain assigner, for a round that kafkajs runs. */
+  private plain(): PlainAssigner {
+    const plain = this.mode instanceof PlainAssigner ? this.mode : this.bypassed(this.mode)
+    warnOfFallback(this.fallback!, this.parts.reporter)
+    warnOfIgnoredOptions(this.options, this.parts.reporter)
+    return plain
   }
 
-  private get ownLoop(): OwnLoopMode | undefined {
-    return this.mode instanceof OwnLoopMode ? this.mode : undefined
+  /** kafkajs is about to join without having called `start`, for example because another library has replaced the hook. */
+  private bypassed(loop: OwnLoop): PlainAssigner {
+    try {
+      return this.fallBack(loop, { reason: 'internals', missing: 'Runner.prototype.start' })
+    } catch (refusal) {
+      // kafkajs turns an error of its join into a crash, and `run()` rejects only if the crash fails to disconnect.
+      const pending = [refusal]
+      wrap(this.parts.cluster, 'disconnect', [
+        async disconnect => {
+          await disconnect()
+          if (pending.length > 0) throw pending.pop()
+        },
+      ])
+      throw refusal
+    }
+  }
+
+  /** Switches to kafkajs' own consume loop for good. Throws instead if the service has a partition callback. */
+  private fallBack(loop: OwnLoop, fallback: Fallback): PlainAssigner {
+    try {
+      refuseCallbacks(fallback, null, this.options)
+    } catch (refusal) {
+      throw (this.refusal = refusal)
+    }
+    loop.withdraw()
+    this.fallback = fallback
+    this.mode = new PlainAssigner(this.parts)
+    this.mode.configure(this.strategies, this.options)
+    return this.mode
   }
 }
 
@@ -129,7 +149,7 @@ const consumers = new WeakMap<object, Consumer>()
 /**
  * Returns a kafkajs consumer's `Consumer`, creating it on first use. Each kafkajs consumer has its own `cluster`.
  *
- * @throws StickyAssignorError if neither mode could run the consumer.
+ * @throws StickyAssignorError if neither loop could run the consumer.
  */
 export function consumerOf(config: AssignerConfig, strategy: Strategy, options: AssignorOptions): Consumer {
   const cluster = config.cluster as KafkaJSCluster

@@ -1,6 +1,7 @@
-import { expect, jest, test } from '@jest/globals'
+import { describe, expect, jest, test } from '@jest/globals'
 import { Kafka, type PartitionAssigner, PartitionAssigners } from 'kafkajs'
-import { cooperativeStickyAssignor, rangeAssignor, stickyAssignor } from '../assignors'
+import { type AssignorFactory, cooperativeStickyAssignor, rangeAssignor, stickyAssignor } from '../assignors'
+import type { AssignorOptions } from '../options'
 
 const consumerWith = (partitionAssigners: PartitionAssigner[]) =>
   new Kafka({ brokers: ['kafka:9092'] }).consumer({ groupId: 'orders', partitionAssigners })
@@ -38,7 +39,7 @@ test.each<[cause: string, field: string, list: List]>([
   const error = { code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(`${cause} needs`) }
   expect(() => consumerWith(list({}))).toThrow(expect.objectContaining(error))
   expect(() => consumerWith(list({}))).toThrow(
-    /but stickyAssignor\(\).*keepKafkaJSLoop: false to replace.*#checklist .*true to keep.*lose records/,
+    /but stickyAssignor\(\).*keepKafkaJSLoop: false to replace.*#checklist .*true to keep/,
   )
   for (const keepKafkaJSLoop of [true, false]) expect(() => consumerWith(list({ keepKafkaJSLoop }))).not.toThrow()
 })
@@ -47,25 +48,56 @@ test('the error for an option also offers to remove the option', () => {
   expect(() => consumerWith([stickyAssignor({ groupInstanceId: 'a' })])).toThrow('Remove the option')
 })
 
-test.each(['onPartitionsAssigned', 'onPartitionsRevoked', 'onPartitionsLost'])(
-  "a plain assigner refuses %s, and its error offers the package's loop before anything that can lose records",
-  field => {
-    // The error for `version` would advise removing an option, so the callback has to be named first.
-    const options = { version: '1', [field]: () => {} }
-    const message = expect.stringMatching(
-      /cooperativeStickyAssignor\(\).*keepKafkaJSLoop: false.*#checklist .*only observes.*onRebalance.*keepKafkaJSLoop: true.*lose records/,
-    )
-    expect(() => consumerWith([stickyAssignor(options)])).toThrow(
-      expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message }),
-    )
+const switchedOn = () => jest.replaceProperty(process, 'env', { KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' })
+const withoutInternals =
+  (assigner: PartitionAssigner): PartitionAssigner =>
+  config =>
+    assigner({ ...config, cluster: Object.assign(config.cluster, { committedOffsets: undefined }) })
+
+describe.each(['onPartitionsAssigned', 'onPartitionsRevoked', 'onPartitionsLost'])('%s', field => {
+  const options: AssignorOptions = { [field]: () => {} }
+
+  test.each<[string, (options: AssignorOptions) => PartitionAssigner[], RegExp]>([
+    ['the default', each => [stickyAssignor(each)], /stickyAssignor\(\) keeps.*cooperativeStickyAssignor.*false/],
+    ['a later assignor', each => [stickyAssignor(), rangeAssignor(each)], /stickyAssignor\(\) keeps/],
+    ['the option', each => [cooperativeStickyAssignor({ ...each, keepKafkaJSLoop: true })], /true keeps.*to false/],
+    ['the variable', each => switchedOn() && [cooperativeStickyAssignor(each)], /_LOOP keeps.*Unset the variable/],
+    ['missing internals', each => [withoutInternals(cooperativeStickyAssignor(each))], /committedOffsets.*bundle/],
+  ])("is refused if kafkajs' loop comes by %s, which works without a callback", (_, list, causeAndRemedy) => {
+    const message = expect.stringMatching(`${field} needs.*${causeAndRemedy.source}.*Do not delete a callback`)
+    const error = expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message })
+    expect(() => consumerWith(list(options))).toThrow(error)
+    expect(() => consumerWith(list({}))).not.toThrow()
+  })
+
+  test('is named before an option whose error would advise removing it', () => {
+    expect(() => consumerWith([stickyAssignor({ ...options, version: '1' })])).toThrow(`${field} needs`)
+  })
+
+  test("is accepted on the package's loop", () => {
     expect(() => consumerWith([cooperativeStickyAssignor(options)])).not.toThrow()
-    for (const keepKafkaJSLoop of [true, false])
-      expect(() => consumerWith([stickyAssignor({ ...options, keepKafkaJSLoop })])).not.toThrow()
-  },
-)
+    expect(() => consumerWith([stickyAssignor({ ...options, keepKafkaJSLoop: false })])).not.toThrow()
+  })
+})
+
+test('the compiler refuses a partition callback of a plain assigner, and nothing that works', () => {
+  const onPartitionsRevoked = () => {}
+  const declared = {} as AssignorOptions | undefined
+  const inferred = { onPartitionsRevoked, keepKafkaJSLoop: false }
+  const factory: AssignorFactory = stickyAssignor
+  // @ts-expect-error
+  stickyAssignor({ onPartitionsRevoked })
+  // @ts-expect-error
+  rangeAssignor({ onPartitionsRevoked, keepKafkaJSLoop: true })
+  // @ts-expect-error
+  expect(() => stickyAssignor({ rackid: 'a' })).toThrow('rackId')
+  const own = stickyAssignor({ keepKafkaJSLoop: false, onPartitionsLost: ({ partitions }) => partitions.orders })
+  for (const each of [own, stickyAssignor(declared), stickyAssignor(inferred), factory(), stickyAssignor])
+    expect(() => consumerWith([each])).not.toThrow()
+})
 
 test('an assignor does not report on a consumer that it has refused', async () => {
-  const assignor = stickyAssignor({ onPartitionsRevoked() {} })
+  const assignor = stickyAssignor({ onPartitionsRevoked() {} } as AssignorOptions)
   expect(() => consumerWith([assignor])).toThrow('onPartitionsRevoked')
   expect(assignor.status().reason).toBe('no consumer uses this assigner yet')
   expect((await assignor.handOver()).outcome).toBe('complete')
@@ -78,7 +110,6 @@ test('a later keepKafkaJSLoop: true agrees with a plain assigner, but does not d
 })
 
 test('the emergency switch hides no refusal, which would otherwise come when the switch is removed', () => {
-  jest.replaceProperty(process, 'env', { KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP: '1' })
+  switchedOn()
   expect(() => consumerWith([stickyAssignor({ groupInstanceId: 'a' })])).toThrow('option "groupInstanceId" needs')
-  expect(() => consumerWith([stickyAssignor({ onPartitionsLost() {} })])).toThrow('option "onPartitionsLost" needs')
 })

@@ -1,29 +1,52 @@
 import { customAssignerAdvice, factories } from '../assignment/subscription'
-import type { GroupProtocol } from '../cluster/requests'
+import type { Unfit } from '../loop/own-loop'
 import { type AssignorOptions, ownLoopOptions, partitionCallbacks } from '../options'
 import type { Strategy } from '../planner/types'
-import { stockName } from '../protocol'
 import type { Reporter } from '../report/reporter'
 import { invalidOption, parseSwitch } from '../support/option-checks'
 import { environment } from '../support/permissions'
 
-/**
- * If this environment variable is 1, kafkajs runs its own consume loop. This package still computes the assignments,
- * and keeps kafkajs from joining again when a partition changes its broker.
- */
-const keepKafkaJSLoopVariable = 'KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP'
+/** If this environment variable is 1, every assignor is a plain assigner. */
+export const keepKafkaJSLoopVariable = 'KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP'
 
-/**
- * Why kafkajs runs its own consume loop. `custom-assigner` and `internals` may be detected only in `consumer.run()`.
- */
-export type Fallback =
-  | { readonly reason: 'option' }
-  | { readonly reason: 'environment' }
-  | { readonly reason: 'custom-assigner'; readonly assigner: string }
-  | { readonly reason: 'internals'; readonly missing: string }
+/** Why kafkajs runs its own consume loop. `Unfit` may show only in `consumer.run()`. */
+export type Fallback = { readonly reason: 'option' } | { readonly reason: 'environment' } | Unfit
 
 /** The default of the option `keepKafkaJSLoop`. Only cooperative rebalances need this package's consume loop. */
 export const isPlainByDefault = (strategy: Strategy): boolean => strategy !== 'cooperative-sticky'
+
+/**
+ * Throws a `StickyAssignorError` if the service has a partition callback. kafkajs' loop would not wait for it, and could
+ * skip records.
+ *
+ * @param plainByDefault the first assignor's strategy, if that keeps kafkajs' loop only by default
+ */
+export function refuseCallbacks(fallback: Fallback, plainByDefault: Strategy | null, options: AssignorOptions): void {
+  const callback = partitionCallbacks.find(name => options[name] !== undefined)
+  if (!callback) return
+  throw invalidOption(
+    callback,
+    `partitionAssigners: ${callback} needs this package's consume loop, but ${causeAndRemedy(fallback, plainByDefault)}. Do not delete a callback that flushes or seeks; for one that only logs, use onRebalance`,
+  )
+}
+
+function causeAndRemedy(fallback: Fallback, plainByDefault: Strategy | null): string {
+  switch (fallback.reason) {
+    case 'option':
+      return plainByDefault
+        ? `${factories[plainByDefault]} keeps kafkajs' loop. List only cooperativeStickyAssignor(), or give the first assignor keepKafkaJSLoop: false`
+        : "keepKafkaJSLoop: true keeps kafkajs' loop. Set it to false"
+    case 'environment':
+      return `${keepKafkaJSLoopVariable} keeps kafkajs' loop. Unset the variable, or roll back by docs/migrating.md#rolling-back in this package's repository`
+    case 'custom-assigner':
+      return `the custom assigner ${fallback.assigner} needs kafkajs' loop. Stop all pods, and start them without that assigner`
+    case 'internals':
+      return `kafkajs internals are missing (${fallback.missing}). ${internalsAdvice}`
+  }
+}
+
+const internalsAdvice =
+  'Use kafkajs 2.2, bundle it together with this package or bundle neither, and do not mangle property names'
 
 /**
  * Throws a `StickyAssignorError` if an assignor with this `strategy` and these `options` needs the package's consume
@@ -37,17 +60,9 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
     )
   const checklist = "docs/migrating.md#checklist in this package's repository"
   const chooseLoop = (effect: string) =>
-    `the first assignor keepKafkaJSLoop: false to replace kafkajs' loop (see ${checklist}), or keepKafkaJSLoop: true to keep that loop. With true, ${effect}, and partition callbacks can lose records`
+    `the first assignor keepKafkaJSLoop: false to replace kafkajs' loop (see ${checklist}), or keepKafkaJSLoop: true to keep that loop. With true, ${effect}`
   const isSet = (name: keyof AssignorOptions) => options[name] !== undefined
 
-  // The callbacks come first, because the advice for the other options would make a service with callbacks lose records.
-  const callback = partitionCallbacks.find(isSet)
-  if (callback)
-    throw refusal(
-      callback,
-      `option "${callback}"`,
-      `List only cooperativeStickyAssignor(), or give the first assignor keepKafkaJSLoop: false, and follow ${checklist}. If the callback only observes, as for a log, use onRebalance instead. Do not delete a callback that seeks or flushes. With keepKafkaJSLoop: true, or beside a custom assigner, kafkajs' loop calls the callback, but can lose records`,
-    )
   const option = ownLoopOptions.find(isSet)
   if (option)
     throw refusal(
@@ -118,36 +133,6 @@ export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Re
   )
 }
 
-/**
- * Warns once if the consumer prefers another assigner to this package's `strategies`. The list is not reordered,
- * because in Kafka its order is the user's preference.
- */
-export function warnUnlessFirst(
-  [first]: readonly GroupProtocol[],
-  strategies: readonly string[],
-  reporter: Pick<Reporter, 'warnOnce'>,
-): void {
-  if (!first || strategies.includes(first.name)) return
-  const isCustom = first.name !== stockName
-  const effect = isCustom ? 'assigns no partitions' : 'counts no moves'
-  const advice = isCustom ? `. ${customAssignerAdvice}` : ''
-  reporter.warnOnce(
-    'assignor-not-first',
-    { assigner: first.name },
-    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first${advice}`,
-  )
-}
-
-/** Says what to do after INCONSISTENT_GROUP_PROTOCOL, with which kafkajs' loop crashes for good. */
-export function logRefusedProtocols(protocols: readonly GroupProtocol[], reporter: Pick<Reporter, 'error'>): void {
-  const memberProtocols = protocols.map(({ name }) => name).join(', ')
-  reporter.error(
-    'protocol-refused',
-    { memberProtocols },
-    `This member offers ${memberProtocols}, and the group uses another protocol: add the other members' assigner to partitionAssigners, after this package's assignor. If you add cooperativeStickyAssignor() after a plain assigner, also give the plain assigner keepKafkaJSLoop: true. ${customAssignerAdvice}. In a NestJS ClientKafka, remove partitionAssigners instead`,
-  )
-}
-
 function explain(fallback: Exclude<Fallback, { reason: 'option' }>): string {
   switch (fallback.reason) {
     case 'environment':
@@ -155,6 +140,6 @@ function explain(fallback: Exclude<Fallback, { reason: 'option' }>): string {
     case 'custom-assigner':
       return `partitionAssigners lists the custom assigner ${fallback.assigner}. ${customAssignerAdvice}`
     case 'internals':
-      return `Missing kafkajs internals: ${fallback.missing}. Use kafkajs 2.2, bundle it together with this package or bundle neither, and do not mangle property names`
+      return `Missing kafkajs internals: ${fallback.missing}. ${internalsAdvice}`
   }
 }

@@ -19,3 +19,7 @@ export function wrap<Target extends object, Name extends keyof Target>(
   const original = (target[name] as AnyMethod).bind(target)
   target[name] = present.reduceRight((next, step) => step.bind(undefined, next), original) as Target[Name]
 }
+
+/** Returns an object that shares the state of `target`, but has these properties in place of its own. */
+export const viewOf = <Target extends object>(target: Target, changes: Partial<Target>): Target =>
+  Object.assign(Object.create(target), changes)

@@ -1,43 +1,57 @@
-import { checkSubscription } from '../assignment/units'
+import { listOf } from '../cluster/by-topic'
+import { Cluster } from '../cluster/cluster'
 import type { Broker } from '../cluster/requests'
-import type { Fallback } from '../consumer/fallback'
-import type { Mode } from '../consumer/mode'
 import type { KafkaJSLogger } from '../kafkajs/assigner-types'
 import { assume } from '../kafkajs/assumptions'
+import type { ConsumerParts } from '../kafkajs/consumer-parts'
 import type { Modules, Runner } from '../kafkajs/internals'
-import { settingsOf } from '../kafkajs/settings'
+import { metadataMaxAgeOf, settingsOf } from '../kafkajs/settings'
 import type { AssignorOptions } from '../options'
 import { memberOptions } from '../options/defaults'
-import { partitionsByTopic } from '../planner/partition-lists'
-import { type PartitionList, stockName } from '../protocol'
+import { namesOf, partitionsByTopic } from '../planner/partition-lists'
+import { stockName } from '../protocol'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { StickyAssignorError } from '../support/errors'
 import { CallbackCrashes } from './callback-crashes'
-import type { Group } from './group/group'
-import { listOf } from './group/partitions'
+import { createGroup, type Group } from './group/group'
 import { Health } from './health/health'
-import type { ModeSteps } from './patches'
+import { type LoopSteps, patchCluster, patchPools, workaroundsFor } from './patches'
 import { Run } from './run/run'
 import { RunSupervisor } from './run/supervisor'
+import { connectionsOf } from './sockets/connection'
+import { ServiceFunctions } from './workarounds/service-functions'
 
-/** The mode in which this package's member and consume loop replace those of kafkajs. */
-export class OwnLoopMode implements Mode {
-  readonly steps: ModeSteps
+/** Why a `run()` cannot use this package's loop. */
+export type Unfit =
+  | { readonly reason: 'custom-assigner'; readonly assigner: string }
+  | { readonly reason: 'internals'; readonly missing: string }
+
+/** Runs a consumer with this package's member and consume loop, in place of those of kafkajs. */
+export class OwnLoop {
+  private readonly group: Group
   private readonly health: Health
   private readonly supervisor: RunSupervisor
+  private steps: LoopSteps
+  private options: AssignorOptions = {}
 
   /**
    * @param onBypassed called if kafkajs sends a JoinGroup itself, instead of letting this package run the consumer.
    *   Returns the coordinator object that kafkajs has to use from then on.
    */
   constructor(
-    private readonly group: Group,
+    { cluster, reporter, inBackground, readable }: ConsumerParts,
     logger: KafkaJSLogger,
     private readonly onBypassed: (coordinator: Broker) => Broker,
   ) {
-    this.health = new Health(group, () => this.supervisor.shouldRun)
-    const callbackCrashes = new CallbackCrashes(group.assignedCalls)
-    this.supervisor = new RunSupervisor(logger, group.reporter, (error, willRestart) => {
+    const workarounds = workaroundsFor(cluster, new ServiceFunctions(() => this.supervisor.live !== null, reporter))
+    const sessionMs = () => this.supervisor.latest?.membership.sessionMs ?? 0
+    const connections = connectionsOf(cluster, patchPools(cluster, workarounds), sessionMs, inBackground, reporter)
+    patchCluster(cluster, workarounds, connections, () => this.steps)
+    const brokers = new Cluster(connections.connect, metadataMaxAgeOf(cluster))
+    this.group = createGroup(brokers, reporter, inBackground, readable)
+    this.health = new Health(this.group, () => this.supervisor.shouldRun)
+    const callbackCrashes = new CallbackCrashes(this.group.assignedCalls)
+    this.supervisor = new RunSupervisor(logger, reporter, (error, willRestart) => {
       this.health.crashed(error, willRestart)
       callbackCrashes.delayRestart(error)
     })
@@ -47,21 +61,22 @@ export class OwnLoopMode implements Mode {
     }
   }
 
-  get assigned(): readonly PartitionList[] {
-    return listOf(this.group.partitions.assigned)
+  configure(strategies: readonly string[], options: AssignorOptions): void {
+    this.options = options
+    this.group.configure(strategies, options)
+    this.group.callbacks.configure(options)
   }
 
-  get isRunning(): boolean {
-    return this.supervisor.live !== null
-  }
-
-  /** The session timeout of the newest run in ms; 0 before the first. */
-  get sessionMs(): number {
-    return this.supervisor.latest?.membership.sessionMs ?? 0
+  /** Leaves the consumer to kafkajs' loop for good. The workarounds for kafkajs' cluster and connections stay. */
+  withdraw(): void {
+    this.steps = {}
   }
 
   status(): ConsumerStatus {
-    return this.health.status()
+    const status = this.health.status()
+    const { assignedCalls, partitions } = this.group
+    const overdue = status.healthy && assignedCalls.describeOverdue(namesOf(listOf(partitions.assigned)))
+    return overdue ? { ...status, reason: overdue } : status
   }
 
   /** Ends the current run with a CRASH event. Does nothing if the consumer is not running. */
@@ -79,14 +94,14 @@ export class OwnLoopMode implements Mode {
    *
    * @throws StickyAssignorError for an invalid option.
    */
-  start(runner: Runner, modules: Modules, options: AssignorOptions): Promise<void> | Fallback {
+  start(runner: Runner, modules: Modules): Promise<void> | Unfit {
     try {
       assume({ runner, consumerGroup: runner.consumerGroup })
       // The coordinator might choose a third-party assigner that the consumer lists, and only kafkajs can call that.
       const ours = [...this.group.subscription.strategies, stockName]
       const custom = runner.consumerGroup.assigners.find(({ name }) => !ours.includes(name))
       if (custom) return { reason: 'custom-assigner', assigner: custom.name }
-      const started = this.supervisor.start(runner, () => this.createRun(runner, modules, options))
+      const started = this.supervisor.start(runner, () => this.createRun(runner, modules))
       this.group.reporter.started(() => (this.supervisor.shouldRun ? this.status() : null))
       return started
     } catch (error) {
@@ -95,10 +110,10 @@ export class OwnLoopMode implements Mode {
     }
   }
 
-  private createRun(runner: Runner, modules: Modules, assignorOptions: AssignorOptions): Run {
+  private createRun(runner: Runner, modules: Modules): Run {
     const settings = settingsOf(runner)
-    checkSubscription(this.group.subscription.coPartitioned, runner.consumerGroup.topicsSubscribed)
-    const options = memberOptions(assignorOptions, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
+    this.group.subscription.check(runner.consumerGroup.topicsSubscribed)
+    const options = memberOptions(this.options, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
     const run = new Run(runner, settings, modules, this.group, options, {
       started: () => this.health.started(),
       crashed: error => this.supervisor.crashed(runner, error),

@@ -14,11 +14,8 @@ import { resetOnReconnect } from './workarounds/reconnects'
 import { shareConnect } from './workarounds/seed-broker'
 import type { ServiceFunctions } from './workarounds/service-functions'
 
-type ClusterMethod = 'connect' | 'disconnect' | 'findBroker' | 'findGroupCoordinator' | 'refreshMetadataIfNecessary'
-
-/** The steps that a consumer's mode (src/modes/) adds to the methods of kafkajs' cluster object and its broker pool. */
-export interface ModeSteps
-  extends Steps<Pick<KafkaJSCluster, ClusterMethod> & Pick<KafkaJSCluster['brokerPool'], 'refreshMetadata'>> {
+/** The steps that the package's loop adds to the methods of kafkajs' cluster object. */
+export interface LoopSteps extends Steps<Pick<KafkaJSCluster, 'connect' | 'disconnect' | 'findGroupCoordinator'>> {
   /**
    * Whether a run is using the connections, so that `disconnect()` must leave them open. kafkajs stops the consumer
    * before it disconnects, so such a run was started after the application had called `disconnect()`.
@@ -33,46 +30,37 @@ export const workaroundsFor = (cluster: KafkaJSCluster, functions?: ServiceFunct
   functions,
 })
 
-/** Undefined for a consumer that uses kafkajs' own consume loop from the start, and so gets no workarounds. */
-type Workarounds = ReturnType<typeof workaroundsFor> | undefined
+type Workarounds = ReturnType<typeof workaroundsFor>
 
-/** @param mode is called anew for each wrapped call, because a consumer can fall back to kafkajs' loop later */
+/** @param loop is called anew for each wrapped call, because a consumer can fall back to kafkajs' loop later */
 export function patchCluster(
   cluster: KafkaJSCluster,
   workarounds: Workarounds,
   sockets: { disconnect(): void },
-  mode: () => ModeSteps = () => ({}),
+  loop: () => LoopSteps = () => ({}),
 ): void {
-  const { late, goneTopics } = workarounds ?? {}
+  const { late, goneTopics } = workarounds
   const closeSockets: Step<KafkaJSCluster['disconnect']> = next => {
     sockets.disconnect()
     return next()
   }
-  wrap(cluster, 'connect', [next => mode().connect?.(next) ?? next(), late?.connect, workarounds && shareConnect()])
+  wrap(cluster, 'connect', [next => loop().connect?.(next) ?? next(), late.connect, shareConnect()])
   wrap(cluster, 'disconnect', [
-    next => mode().disconnect?.(next) ?? next(),
+    next => loop().disconnect?.(next) ?? next(),
     // This is the only step that can end the call early.
-    async next => (mode().needsConnections?.() ? undefined : next()),
-    late?.disconnect,
+    async next => (loop().needsConnections?.() ? undefined : next()),
+    late.disconnect,
     closeSockets,
   ])
-  wrap(cluster, 'findBroker', [(next, options) => mode().findBroker?.(next, options) ?? next(options)])
   wrap(cluster, 'findGroupCoordinator', [
-    (next, options) => mode().findGroupCoordinator?.(next, options) ?? next(options),
-    late?.findGroupCoordinator,
+    (next, options) => loop().findGroupCoordinator?.(next, options) ?? next(options),
+    late.findGroupCoordinator,
   ])
-  wrap(cluster, 'refreshMetadataIfNecessary', [
-    next => mode().refreshMetadataIfNecessary?.(next) ?? next(),
-    late?.refreshMetadataIfNecessary,
-  ])
-  wrap(cluster, 'addMultipleTargetTopics', [goneTopics?.addMultipleTargetTopics, late?.addMultipleTargetTopics])
-  wrap(cluster, 'metadata', [late?.metadata])
-  wrap(cluster.brokerPool, 'connect', [workarounds && shareConnect()])
-  wrap(cluster.brokerPool, 'refreshMetadata', [
-    (next, topics) => mode().refreshMetadata?.(next, topics) ?? next(topics),
-  ])
-  wrap(cluster.brokerPool, 'retrier', [late?.retrier])
-  if (!workarounds) return
+  wrap(cluster, 'refreshMetadataIfNecessary', [late.refreshMetadataIfNecessary])
+  wrap(cluster, 'addMultipleTargetTopics', [goneTopics.addMultipleTargetTopics, late.addMultipleTargetTopics])
+  wrap(cluster, 'metadata', [late.metadata])
+  wrap(cluster.brokerPool, 'connect', [shareConnect()])
+  wrap(cluster.brokerPool, 'retrier', [late.retrier])
   guardLogger(cluster.logger)
   guardLogger(cluster.brokerPool.logger)
   const logger = guardLogger({ ...cluster.rootLogger })
@@ -85,14 +73,14 @@ export function patchCluster(
  */
 export function patchPools({ connectionPoolBuilder: builder }: KafkaJSCluster, workarounds: Workarounds): BuildPool {
   const build = builder.build.bind(builder)
-  const functions = workarounds?.functions
+  const { functions } = workarounds
   const buildPool: BuildPool = async (address, stepsOfSocket) => {
     const built = await (address || !functions ? build(address) : functions.call('brokers', build))
     for (const [i, connection] of built.pool.entries())
       patchConnection(connection, workarounds, i === 0 ? stepsOfSocket?.(connection) : undefined)
     return built
   }
-  if (workarounds) builder.build = address => buildPool(address)
+  builder.build = address => buildPool(address)
   return buildPool
 }
 

@@ -19,8 +19,8 @@ export interface PartitionsEvent {
  * longer, the consumer logs the failure, and the rebalance continues. But the records of a new partition are not
  * handled until `onPartitionsAssigned` has succeeded.
  *
- * These callbacks need this package's consume loop, so `stickyAssignor()` refuses them by default: see
- * `keepKafkaJSLoop`.
+ * These callbacks need this package's consume loop. A consumer that keeps kafkajs' loop, for whatever reason, refuses
+ * them with a StickyAssignorError: see `keepKafkaJSLoop`.
  */
 export type PartitionsCallback = (event: PartitionsEvent) => unknown
 
@@ -67,9 +67,6 @@ export interface AssignorOptions {
    *
    * Gets only the partitions that go. Discard only their buffered records: those of the partitions that stay are not
    * delivered again.
-   *
-   * Needs this package's consume loop. With `keepKafkaJSLoop: true` or in a fallback, a handler can still run during or
-   * after the call, discarded records can be lost, and the call at a stop commits nothing.
    */
   readonly onPartitionsRevoked?: PartitionsCallback | undefined
   /**
@@ -81,18 +78,12 @@ export interface AssignorOptions {
    * emits CRASH when the retries are used up. The first retry gets one partition, and each successful call doubles the
    * number of partitions in the next. A running call counts as a handler that makes no progress (see
    * `maxPollIntervalMs`).
-   *
-   * Needs this package's consume loop. With `keepKafkaJSLoop: true` or in a fallback, kafkajs can overwrite a seek in a
-   * partition without a committed offset, and a retry gets all the partitions of the failed call. The callback is then
-   * also called again if a rebalance fails and kafkajs continues with its previous assignment.
    */
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /**
    * Called instead of `onPartitionsRevoked` when the consumer has lost its membership of the group. Other members may
    * already own the partitions, so it is too late to commit. The call waits for the running handlers of these
    * partitions, but only up to the time limit of a callback (see `PartitionsCallback`).
-   *
-   * Needs this package's consume loop. With `keepKafkaJSLoop: true` or in a fallback, the call waits for no handler.
    */
   readonly onPartitionsLost?: PartitionsCallback | undefined
   /**
@@ -188,17 +179,15 @@ export interface AssignorOptions {
   readonly evenTopics?: boolean | undefined
   /**
    * If true, the assignor is a *plain assigner*: kafkajs keeps its own group membership and consume loop, so all
-   * partitions pause in a rebalance. This package computes and reports the assignments, also offers kafkajs' default
-   * protocol to the group, and avoids kafkajs' rejoin when a partition changes its broker. If false, the package
-   * replaces kafkajs' group membership and consume loop. Default: false for `cooperativeStickyAssignor`, and true for
-   * the other assignors. The first of this package's assignors in `partitionAssigners` decides.
+   * partitions pause in a rebalance. If false, the package replaces both. Default: false for
+   * `cooperativeStickyAssignor`, and true for the other assignors. The first of this package's assignors in
+   * `partitionAssigners` decides.
    *
-   * If the option is true only by default, `kafka.consumer()` throws a StickyAssignorError of code
-   * STICKY_ERR_INVALID_OPTION for whatever needs this package's loop: a partition callback such as
-   * `onPartitionsAssigned`, an option such as `version`, `onWarmUp` or `groupInstanceId`, a later
-   * `cooperativeStickyAssignor`, or a later `keepKafkaJSLoop: false`. If you set `keepKafkaJSLoop: true`, as for a
-   * rollback, those options only cause the warning `options-ignored`. **The partition callbacks are then called, but
-   * can lose records**: see docs/api.md#partition-callbacks-on-kafkajs-loop.
+   * A plain assigner refuses the partition callbacks, such as `onPartitionsAssigned`, with a StickyAssignorError of
+   * code STICKY_ERR_INVALID_OPTION. If the option is true only by default, it also refuses whatever else needs this
+   * package's loop: an option such as `version`, `onWarmUp` or `groupInstanceId`, a later `cooperativeStickyAssignor`,
+   * or a later `keepKafkaJSLoop: false`. If you set `keepKafkaJSLoop: true`, as for a rollback, those options only
+   * cause the warning `options-ignored`.
    *
    * With a plain assigner, `status()` cannot detect a handler that hangs.
    */
@@ -219,5 +208,6 @@ export const ownLoopOptions = [
   'serviceKeepsUncommittedRecords',
 ] as const
 
-/** The callbacks that kafkajs' own consume loop calls too, but with fewer guarantees (see `keepKafkaJSLoop`). */
+/** The options that kafkajs' own consume loop refuses, because a service loses records if they are ignored. */
 export const partitionCallbacks = ['onPartitionsAssigned', 'onPartitionsRevoked', 'onPartitionsLost'] as const
+export type PartitionsCallbackName = (typeof partitionCallbacks)[number]

@@ -2,8 +2,14 @@ import { isMembershipLost, isRebalancing, refusedWith, typeOf } from '../cluster
 import type { MemberIdentity } from '../cluster/requests'
 import { now } from '../support/timing'
 
+/** Whether kafkajs responds to this error of a group request with another JoinGroup. */
+const causesJoin = (error: unknown): boolean =>
+  isRebalancing(error) || isMembershipLost(error) || typeOf(error) === 'NOT_COORDINATOR_FOR_GROUP'
+
 /** Tells from kafkajs' heartbeats and commits whether a member is still in the generation of its last round. */
 export class Session {
+  /** Whether the coordinator has refused a request of this generation with an error that asks for a JoinGroup. */
+  isAskedToJoin = false
   /** When the last heartbeat or commit was sent that has renewed the session at the coordinator. */
   #renewedAt = now()
   #refusal: string | null = null
@@ -31,6 +37,7 @@ export class Session {
       this.#renewedAt = sentAt
       return result
     } catch (error) {
+      if (causesJoin(error)) this.isAskedToJoin = true
       if (isRebalancing(error)) this.#renewedAt = sentAt
       if (isMembershipLost(error)) this.#refusal = refusedWith(typeOf(error))
       throw error

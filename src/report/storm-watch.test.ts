@@ -51,10 +51,7 @@ test.each([
   ['one member has joined', planned(['x'], [])],
   ['many members have joined at once', planned(manyPods, [])],
 ])('does not blame the membership for a storm that goes on after %s', (_, change) => {
-  const causeWith = (isKafkaJSLoop: boolean) =>
-    warningsFor({ rebalances: 50 }, [change, ...times(50, unchanged)], isKafkaJSLoop)[50]?.cause
-  expect(causeWith(true)).toMatch(/rethrows the error of an earlier commit or heartbeat.*a topic has grown/)
-  expect(causeWith(false)).toMatch(/^not known/)
+  expect(warningsFor({ rebalances: 50 }, [change, ...times(50, unchanged)])[50]?.cause).toMatch(/^not known/)
 })
 
 test.each([true, false])(

@@ -93,8 +93,6 @@ export class StormWatch {
       )
     const unreadable = [...new Set(this.seen.flatMap(seen => seen.unreadable))]
     if (unreadable.length > 0) return `the metadata of ${unreadable.slice(0, 3).join(', ')} cannot be read`
-    if (isKafkaJSLoop && isMembershipRuledOut)
-      return 'a handler rethrows the error of an earlier commit or heartbeat (catch and log that error), or a topic has grown'
     return 'not known to this member; the log of the leader says who joined and left'
   }
 }

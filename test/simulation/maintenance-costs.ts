@@ -28,24 +28,20 @@ const restartBrokers: Maintenance = async ({ cluster }) => {
 
 const cases: [name: string, maintenance: Maintenance, loadMs?: number, runs?: number][] = [
   ['partitions move one by one', moveOneByOne],
-  ['all partitions move at once, with `keepKafkaJSLoop: true` and a load of 4 s', moveAtOnce, 4000],
+  ['all partitions move at once, with a load of 4 s', moveAtOnce, 4000],
   ["a follower's partition moves, and metadata are stale for 3 s", moveWithStaleMetadata],
   ['the topic grows', grow],
   // These waits vary widely between runs.
   ['the brokers restart one by one (100 runs)', restartBrokers, 0, 100],
 ]
 
-/** Starts a pod that loads state in `onPartitionsAssigned`. With stock kafkajs, it pauses at GROUP_JOIN to do so. */
+/** Starts a pod that pauses at each GROUP_JOIN to load state. */
 function startPod(sim: Testbed, loadMs: number) {
-  const load = () => sleep(loadMs)
-  const pod = sim.service({
-    defaultLoop: true,
-    assignor: loadMs ? { keepKafkaJSLoop: true, onPartitionsAssigned: load } : {},
-  })
-  if (loadMs && !pod.assignor)
+  const pod = sim.service({ defaultLoop: true })
+  if (loadMs)
     pod.on('GROUP_JOIN', () => {
       pod.consumer.pause([{ topic }])
-      return load().then(() => pod.consumer.resume([{ topic }]))
+      return sleep(loadMs).then(() => pod.consumer.resume([{ topic }]))
     })
   return pod.start()
 }

@@ -5,15 +5,14 @@ import { root } from '../support/root'
 import { sum } from './differential/helpers'
 import { skippedByNewGroup } from './differential/new-group'
 import { Testbed } from './differential/testbed'
+import type { Assigner } from './driver/service'
 import { modulesOf } from './runner/execute'
 
 const assigners = {
-  kafkajs: { assigner: 'stock', keepKafkaJSLoop: false },
-  '`stickyAssignor({ keepKafkaJSLoop: true })`': { assigner: 'sticky', keepKafkaJSLoop: true },
-  '`cooperativeStickyAssignor()`': { assigner: 'cooperative', keepKafkaJSLoop: false },
-  '`stickyAssignor({ keepKafkaJSLoop: false })`': { assigner: 'sticky', keepKafkaJSLoop: false },
+  kafkajs: 'stock',
+  '`cooperativeStickyAssignor()`': 'cooperative',
+  '`stickyAssignor({ keepKafkaJSLoop: false })`': 'sticky',
 } as const
-type Column = (typeof assigners)[keyof typeof assigners]
 /** Pods that start within the initial delay of each other share the first round, so each delay has its own gaps. */
 const brokers = [
   { initialDelay: 3000, gapsMs: [0, 3500, 4000] },
@@ -21,18 +20,14 @@ const brokers = [
 ]
 const loads = { none: [0], '0.2 s or 1 s': [200, 1000], '3 s': [3000] }
 
-async function measure(
-  { assigner, keepKafkaJSLoop }: Column,
-  { initialDelay, gapsMs }: (typeof brokers)[number],
-  loadsMs: number[],
-) {
+async function measure(assigner: Assigner, { initialDelay, gapsMs }: (typeof brokers)[number], loadsMs: number[]) {
   const skipped: number[] = []
   for (const loadMs of loadsMs)
     for (const apartMs of gapsMs)
       for (const pods of [2, 8]) {
         const setup = { brokers: 3, partitions: 12, records: 10, initialDelay }
         const sim = new Testbed(setup, { seed: 1, assigner, modules: modulesOf(root) })
-        skipped.push(await sim.run(skippedByNewGroup(sim, { pods, apartMs, loadMs, keepKafkaJSLoop })))
+        skipped.push(await sim.run(skippedByNewGroup(sim, { pods, apartMs, loadMs })))
       }
   const groups = `${skipped.filter(count => count > 0).length} of ${skipped.length}`
   return sum(skipped) > 0 ? `${groups}, up to ${Math.max(...skipped)} records` : groups

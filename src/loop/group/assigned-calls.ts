@@ -42,13 +42,9 @@ export class AssignedCalls {
     return error
   }
 
-  /**
-   * Whether the error of a CRASH event was thrown by `onPartitionsAssigned`. kafkajs wraps the thrown error in another
-   * error, and `FetchGate` may wrap it once more.
-   */
+  /** Whether the error of a CRASH event was thrown by `onPartitionsAssigned`. kafkajs wraps it in another error. */
   haveCaused(crash: unknown): boolean {
-    const { cause } = Object(crash)
-    return this.errors.has(cause) || this.errors.has(cause?.cause)
+    return this.errors.has(Object(crash).cause)
   }
 
   /**

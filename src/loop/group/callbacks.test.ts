@@ -1,6 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
-import type { RebalanceReport } from '../../report/rebalance-report'
-import { onRebalanceMs } from './callbacks'
+import { onRebalanceMs } from '../../report/service-calls'
 import { fakeGroup, t } from './testing/fake-group'
 import { after, never, pass, timed } from './testing/fake-timers'
 
@@ -41,9 +40,11 @@ test.each([
   [{}, []],
   [{ onRebalance: never }, [`onRebalance did not finish within ${onRebalanceMs} ms; the group continues`]],
 ])('onRebalance is optional, and is logged if it hangs (%#)', async (options, messages) => {
-  const { callbacks, lines } = fakeGroup(options)
-  callbacks.rebalanced({} as RebalanceReport)
+  const { reporter, lines } = fakeGroup(options)
+  reporter.rebalanced({ before: [], assigned: [], plan: null } as never)
   await pass(onRebalanceMs)
   const fields = { event: 'callback-failed', callback: 'onRebalance' }
-  expect(lines).toMatchObject(messages.map(message => ({ level: 'error', fields, message })))
+  expect(lines.filter(({ level }) => level === 'error')).toMatchObject(
+    messages.map(message => ({ level: 'error', fields, message })),
+  )
 })

@@ -1,16 +1,12 @@
 import type { GroupConfig } from '../../cluster/requests'
-import type { AssignorOptions, PartitionsEvent, partitionCallbacks } from '../../options'
+import type { AssignorOptions, PartitionsCallbackName, PartitionsEvent } from '../../options'
 import { namesOf, partitionsByTopic } from '../../planner/partition-lists'
 import type { PartitionList } from '../../protocol'
-import type { RebalanceReport } from '../../report/rebalance-report'
 import type { Reporter } from '../../report/reporter'
-import { describeError } from '../../support/errors'
-import { timers, within } from '../../support/timing'
+import { callService } from '../../report/service-calls'
+import { timers } from '../../support/timing'
 import type { AssignedCalls } from './assigned-calls'
 import { leaseOf } from './lease'
-
-/** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
-export const onRebalanceMs = 30_000
 
 /**
  * How long a rebalance, and the next callback in the queue, wait for a partition callback. An eager member does not
@@ -18,8 +14,6 @@ export const onRebalanceMs = 30_000
  * member would be removed from the group.
  */
 export const callbackTimeoutOf = (config: GroupConfig): number => leaseOf(config) / 2
-
-type PartitionsCallbackName = (typeof partitionCallbacks)[number]
 
 /** The partitions, member id and generation that are passed to a partition callback. */
 export interface PartitionsChange extends Pick<PartitionsEvent, 'memberId' | 'generation'> {
@@ -95,7 +89,7 @@ export class Callbacks {
       if (change.partitions.length === 0) return
       const event = { ...change, groupId: this.reporter.groupId, partitions: partitionsByTopic(change.partitions) }
       const start = timers.now()
-      await this.call(name, () => callback(event, change), timeoutMs)
+      await callService(this.reporter, name, () => callback(event, change), timeoutMs)
       this.spentMs[name === 'onPartitionsAssigned' ? 'assign' : 'revoke'] += timers.now() - start
     })
     // If `prepare` throws, the caller gets the error and crashes the consumer. The queue has to keep working
@@ -114,28 +108,5 @@ export class Callbacks {
     const { spentMs } = this
     this.spentMs = { revoke: 0, assign: 0 }
     return spentMs
-  }
-
-  /** Calls `onRebalance`, without waiting for it to finish. */
-  rebalanced(report: RebalanceReport): void {
-    const { onRebalance } = this.options
-    if (onRebalance) void this.call('onRebalance', () => onRebalance(report), onRebalanceMs)
-  }
-
-  private async call(name: string, callback: () => unknown, timeoutMs: number): Promise<void> {
-    let isCounted = false
-    // The error is caught inside `run`, so that it is logged even if the callback rejects after the timeout.
-    const run = async () => {
-      try {
-        await callback()
-      } catch (error) {
-        this.reporter.callbackFailed(name, `threw ${describeError(error)}`, isCounted)
-      }
-      return true
-    }
-    if (await within(run(), timeoutMs)) return
-    isCounted = true
-    if (name === 'onPartitionsAssigned') this.reporter.callbackSlow(name, timeoutMs)
-    else this.reporter.callbackFailed(name, `did not finish within ${timeoutMs} ms; the group continues`)
   }
 }

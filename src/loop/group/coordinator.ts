@@ -16,7 +16,9 @@ import type {
   JoinGroupResponse,
   MemberAssignment,
   MemberIdentity,
+  MetadataResponse,
 } from '../../cluster/requests'
+import { isOfInstance } from '../../protocol/member-ids'
 import type { InBackground } from '../../support/background'
 import { StickyAssignorError } from '../../support/errors'
 import { Condition, maxDelayMs, now } from '../../support/timing'
@@ -241,6 +243,11 @@ export class Coordinator {
     }
   }
 
+  /** Requests the metadata of `topics`, and retries transient failures. Never creates a topic. */
+  metadata(topics: string[]): Promise<MetadataResponse> {
+    return this.sendWithRetries(broker => broker.metadata(topics))
+  }
+
   /** Sends DescribeGroups for this group, with `sendOptional`. */
   async describeGroup(): Promise<GroupDescription | undefined> {
     return (await this.sendOptional(broker => broker.describeGroups({ groupIds: [this.groupId] }))).groups[0]
@@ -322,10 +329,3 @@ export class Coordinator {
     return Object.assign(error, { type: 'FENCED_INSTANCE_ID' })
   }
 }
-
-/** A member id without its final hyphen and 36-character UUID. That is the instance id, or else the client id. */
-export const instanceOf = (memberId: string): string => memberId.slice(0, -37)
-
-/** Whether `memberId` belongs to the static member with this `instanceId`. */
-export const isOfInstance = (memberId: string, instanceId: string): boolean =>
-  memberId.startsWith(`${instanceId}-`) && instanceOf(memberId) === instanceId

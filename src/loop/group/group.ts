@@ -1,7 +1,4 @@
-import { Gains } from '../../assignment/gains'
-import { Leader } from '../../assignment/leader'
-import { Subscription } from '../../assignment/subscription'
-import { Topics } from '../../assignment/topics'
+import { createAssignment } from '../../assignment/assignment'
 import type { Cluster } from '../../cluster/cluster'
 import type { Reporter } from '../../report/reporter'
 import type { InBackground } from '../../support/background'
@@ -11,28 +8,18 @@ import { Coordinator } from './coordinator'
 import { Partitions } from './partitions'
 
 /** Creates the objects that exist once per kafkajs consumer, and are reused by every `consumer.run()` and restart. */
-export function createGroup(cluster: Cluster, reporter: Reporter, inBackground: InBackground) {
+export function createGroup(
+  cluster: Cluster,
+  reporter: Reporter,
+  inBackground: InBackground,
+  readable?: (topics: readonly string[]) => readonly string[],
+) {
   const coordinator = new Coordinator(cluster, reporter.groupId, inBackground)
-  const topics = new Topics(coordinator)
   const partitions = new Partitions(({ name, phase }) => reporter.stateChanged(name, phase))
-  const subscription = new Subscription(partitions, cluster)
-  const gains = new Gains(subscription, cluster)
-  const leader = new Leader(topics, coordinator, reporter, cluster, gains, subscription)
+  const assignment = createAssignment({ cluster, coordinator, partitions, reporter, readable })
   const assignedCalls = new AssignedCalls()
   const callbacks = new Callbacks(reporter, assignedCalls)
-  return {
-    cluster,
-    coordinator,
-    topics,
-    partitions,
-    subscription,
-    gains,
-    leader,
-    callbacks,
-    assignedCalls,
-    reporter,
-    inBackground,
-  } as const
+  return { ...assignment, cluster, coordinator, partitions, callbacks, assignedCalls, inBackground } as const
 }
 
 export type Group = ReturnType<typeof createGroup>

@@ -1,4 +1,3 @@
-import { reportRound } from '../../assignment/round-end'
 import {
   backoffMs,
   isFenced,
@@ -279,7 +278,7 @@ export class Member {
     membership.enter('consuming')
     membership.heartbeatDue.notify()
     this.consumer.assigned(gained)
-    reportRound(this.group, round)
+    this.group.reporter.rebalanced(round)
     listener.joined(round, assignedTopics)
     // The group has fallen back to an eager protocol. Partitions are assigned only after this member has released all
     // of its own, which takes another round.

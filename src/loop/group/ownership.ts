@@ -1,3 +1,4 @@
+import { listOf } from '../../cluster/by-topic'
 import { groupBy } from '../../support/lists'
 import { now, within } from '../../support/timing'
 import { AssignedRetries } from './assigned-retries'
@@ -5,7 +6,7 @@ import { callbackTimeoutOf, type PartitionsChange } from './callbacks'
 import type { Group } from './group'
 import type { MemberListener, PartitionConsumer } from './member-interfaces'
 import type { Membership } from './membership'
-import { isKept, listOf, type Partition } from './partitions'
+import { isKept, type Partition } from './partitions'
 
 /** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up about as soon. */
 export const commitTimeoutMs = 10_000

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { listOf, type Partition, Partitions } from './partitions'
+import { listOf } from '../../cluster/by-topic'
+import { type Partition, Partitions } from './partitions'
 
 const orders = (...partitions: number[]) => [{ topic: 'orders', partitions }]
 const ids = (partitions: readonly Partition[]) => partitions.map(({ id }) => id)

@@ -1,4 +1,4 @@
-import { byTopic, nameOf } from '../../cluster/by-topic'
+import { nameOf } from '../../cluster/by-topic'
 import type { PartitionList } from '../../protocol'
 
 /**
@@ -160,9 +160,3 @@ export class Partitions {
 
 /** Whether the member has the partition, and has not begun to release it. */
 export const isKept = ({ phase, isReleasing }: Partition): boolean => phase !== 'gone' && !isReleasing
-
-export const listOf = (partitions: readonly Pick<Partition, 'topic' | 'id'>[]): PartitionList[] =>
-  byTopic(
-    partitions.toSorted((a, b) => a.id - b.id),
-    ({ id }) => id,
-  ).sort((a, b) => (a.topic < b.topic ? -1 : 1))

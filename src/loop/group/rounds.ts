@@ -1,6 +1,7 @@
 import { type GroupPlan, noPlan } from '../../assignment/leader'
 import { acceptPlan, keepAssignment, readAssignment } from '../../assignment/round-end'
 import { holdsPartitions, strategyOf } from '../../assignment/subscription'
+import { listOf } from '../../cluster/by-topic'
 import {
   isCoordinatorUnavailable,
   isMembershipLost,
@@ -16,7 +17,7 @@ import { now } from '../../support/timing'
 import type { Group } from './group'
 import type { HandOver } from './hand-over/hand-over'
 import type { Membership } from './membership'
-import { listOf, type Partition } from './partitions'
+import type { Partition } from './partitions'
 import type { TopicWatch } from './topic-watch'
 
 type Joined = Awaited<ReturnType<Rounds['join']>>
@@ -176,6 +177,7 @@ export class Rounds {
       isCooperative: synced.protocol === cooperativeName,
       isKafkaJSLoop: false,
       afterLoss: membership.wasLost,
+      callbackMs: this.group.callbacks.takeSpentMs(),
     })
     // Also count as revoked the partitions that were released during this round. The JoinGroup still claimed them, so
     // the leader has not given them to another member yet.

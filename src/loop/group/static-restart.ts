@@ -5,8 +5,8 @@ import { planInSlices } from '../../planner'
 import { sizeOf, subtract } from '../../planner/partition-lists'
 import type { PlanMember, TopicSpec } from '../../planner/types'
 import { claimsOf, decodeAssignment, decodeSubscription, NameTable, type PartitionList } from '../../protocol'
+import { instanceOf } from '../../protocol/member-ids'
 import { yieldToEventLoop } from '../../support/timing'
-import { instanceOf } from './coordinator'
 import type { Group } from './group'
 
 /** Either the reason for starting a round, or, if the current assignment is right, the group's topics to watch. */

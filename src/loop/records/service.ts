@@ -1,4 +1,5 @@
 import type { FetchedPartition, FetchSettings, MemberIdentity, Offsets } from '../../cluster/requests'
+import type { Batch } from '../../kafkajs/batch'
 import type { Partition } from '../group/partitions'
 
 /** The options and handlers of the application ("the service"). `src/loop/run/service.ts` reads them from kafkajs. */
@@ -45,19 +46,6 @@ export interface RecordEvents {
   handlerFailed(partition: Partition, offset: bigint, error: unknown): void
   offsetOutOfRange(partition: Partition, offset: bigint, resetTo: bigint): void
   readReplicaChanged(partition: Partition, nodeId: number): void
-}
-
-/** The part of kafkajs' `Batch` class that the consume loop uses. `eachBatch` gets such an object as `batch`. */
-export interface Batch {
-  highWatermark: string
-  /** The records for the handler. Control records (transaction markers) and aborted records are left out. */
-  messages: { offset: string }[]
-  /**
-   * Null if log compaction has emptied the batch. Unlike `messages`, `firstOffset()` and `lastOffset()` include control
-   * records and aborted records.
-   */
-  firstOffset(): string | null
-  lastOffset(): string
 }
 
 export interface BatchSummary {

@@ -1,9 +1,10 @@
+import { listOf } from '../../cluster/by-topic'
 import type { MemberIdentity, Offsets } from '../../cluster/requests'
 import type { Runner } from '../../kafkajs/internals'
 import type { Reporter, Round } from '../../report/reporter'
 import { describeError } from '../../support/errors'
 import type { Group } from '../group/group'
-import { listOf, type Partition } from '../group/partitions'
+import type { Partition } from '../group/partitions'
 import type { BatchSummary, RecordEvents } from '../records/service'
 
 /** The names of kafkajs' consumer events, without the prefix `consumer.`. */

@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks'
-import { nameOf } from '../../cluster/by-topic'
+import { listOf, nameOf } from '../../cluster/by-topic'
 import { kindOf } from '../../cluster/failures'
 import type { Modules, Runner } from '../../kafkajs/internals'
 import { guardLogger } from '../../kafkajs/loggers'
@@ -12,7 +12,6 @@ import { now } from '../../support/timing'
 import type { Group } from '../group/group'
 import { Member } from '../group/member'
 import { Membership } from '../group/membership'
-import { listOf } from '../group/partitions'
 import { ConsumeLoop } from '../records/consume-loop'
 import type { RunState } from '../records/state'
 import { Events } from './events'
@@ -92,8 +91,8 @@ export class Run {
       if (this.ending) return
       const { metadata } = consumerGroup.cluster.brokerPool
       if (metadata && !isConnected) group.cluster.update(metadata)
-      group.cluster.open(consumerGroup.topicsSubscribed, { refreshed: () => this.records.wake(), failed: this.failed })
       group.subscription.subscribe(consumerGroup.topicsSubscribed)
+      group.cluster.open(group.subscription.topics, { refreshed: () => this.records.wake(), failed: this.failed })
       await this.member.start()
       await loop.awaitStartOffsets()
       if (membership.failure) throw membership.failure

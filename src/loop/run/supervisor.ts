@@ -3,7 +3,7 @@ import type { CrashEvent, Runner } from '../../kafkajs/internals'
 import { wrap } from '../../kafkajs/steps'
 import type { Reporter } from '../../report/reporter'
 import type { HandOverResult } from '../../report/status'
-import type { ModeSteps } from '../patches'
+import type { LoopSteps } from '../patches'
 import { guardListeners } from './events'
 import type { Run } from './run'
 
@@ -93,7 +93,7 @@ export class RunSupervisor {
     return this.latest?.handOver(timeoutMs)
   }
 
-  readonly steps: ModeSteps = {
+  readonly steps: LoopSteps = {
     connect: connect => {
       if (!this.latest) this.hasHandedOver = false
       return connect()

@@ -10,18 +10,6 @@ import { readFetchResponse } from '../decoding/fetch-response'
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
 /**
- * Returns a view of one of kafkajs' own brokers. Its Metadata requests never create a topic, and do not reject if a
- * topic has an error.
- */
-export function metadataOn(broker: Broker): Pick<Broker, 'metadata'> | undefined {
-  const { connectionPool: pool } = broker as KafkaJSBroker
-  if (!pool) return undefined
-  const send = (request: ProtocolRequest) => pool.send(adapt(request))
-  const connectionPool = Object.assign(Object.create(pool), { send })
-  return Object.assign(Object.create(broker), { connectionPool, allowAutoTopicCreation: false })
-}
-
-/**
  * Returns a copy of a kafkajs request that uses this package's response parsers. It also turns off kafkajs' logging of
  * error responses, because errors such as REBALANCE_IN_PROGRESS are routine, and the callers handle them.
  */

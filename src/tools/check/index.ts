@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { legalName } from '../../cluster/codes'
+import { keepKafkaJSLoopVariable } from '../../consumer/fallback'
 import { type Command, invalidFlag, parseFlags, UsageError } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { printable } from '../printable'
@@ -31,6 +32,8 @@ export const checkCommand: Command = {
     const { topic, group = `kafkajs-sticky-assignor-check-${randomUUID().slice(0, 8)}` } = values
     if (!topic) throw new UsageError('--topic is missing')
     if (!legalName.test(topic)) throw invalidFlag('--topic', 'the name of a topic')
+    // The check is of the cluster, and needs this package's loop whatever the service's environment says.
+    delete process.env[keepKafkaJSLoopVariable]
     // Writes are not awaited, so that a closed pipe cannot prevent the clean-up from deleting the group.
     const { isTTY } = io.stdout
     const print = (line: string) => void io.stdout.write(`${isTTY ? eraseLine : ''}${printable(line)}\n`)

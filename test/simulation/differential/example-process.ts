@@ -19,14 +19,13 @@ export interface World {
   /** Is awaited before each call of a function that an example awaits. */
   before(process: string, name: string, values: unknown[]): unknown
   readonly env?: Record<string, string>
-  readonly keepKafkaJSLoop?: boolean
 }
 
 export const storedLines = ({ files }: World) => [...files.values()].flatMap(text => text.split('\n'))
 
 /** Runs an example as a process that is started again if its `main()` rejects. Resolves with its SIGTERM handler. */
 export async function launch(world: World, name: string, code: string): Promise<() => unknown> {
-  const { sim, files, output, env = {}, keepKafkaJSLoop = false } = world
+  const { sim, files, output, env = {} } = world
   let service!: Service
   let stop = (): unknown => service.consumer.disconnect()
   const withFaults = (functions: Record<string, (...values: never[]) => unknown>) =>
@@ -47,7 +46,7 @@ export async function launch(world: World, name: string, code: string): Promise<
     return { ...service.consumer, ...withFaults({ connect, subscribe, commitOffsets, run }) }
   }
   const cooperativeStickyAssignor = (assignor: AssignorOptions) =>
-    (service = sim.service({ assignor, keepKafkaJSLoop }, ['REBALANCING', 'GROUP_JOIN'])).assignor
+    (service = sim.service({ assignor }, ['REBALANCING', 'GROUP_JOIN'])).assignor
   const append = (path: string, text: string) => files.set(path, (files.get(path) ?? '') + text)
   const database = { createTables() {}, close() {} }
   const modules: Record<string, unknown> = {
@@ -73,12 +72,10 @@ export async function launch(world: World, name: string, code: string): Promise<
     './own-offsets-sql': withFaults({
       ...database,
       loadOffsets: () => [...files.values()].map(row => JSON.parse(row)),
-      // The SQL skips a repeated record. On the package's loop this stand-in does not, so that a wrong start shows as
-      // a wrong count.
+      // The SQL skips a repeated record. This stand-in does not, so that a wrong start shows as a wrong count.
       saveOnce(_groupId: string, { topic, partition, message }: EachMessagePayload) {
         const key = `${topic}-${partition}`
         const stored = JSON.parse(files.get(key) ?? '{}')
-        if (keepKafkaJSLoop && Number(message.offset) < Number(stored.offset)) return false
         const count = (stored.count ?? 0) + 1
         files.set(key, JSON.stringify({ topic, partition, offset: String(Number(message.offset) + 1), count }))
         output.add(`${key}@${message.offset} is order ${count}`)

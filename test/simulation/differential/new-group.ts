@@ -9,8 +9,6 @@ export interface NewGroup {
   /** How long a pod loads state after each assignment. With 0 it has neither a callback nor a listener. */
   loadMs: number
   fromBeginning?: boolean
-  /** The assignor's option of that name. */
-  keepKafkaJSLoop?: boolean
 }
 
 /**
@@ -34,12 +32,9 @@ export async function skippedByNewGroup(sim: Testbed, group: NewGroup): Promise<
 }
 
 /** The package loads in `onPartitionsAssigned`. Stock loads in a GROUP_JOIN listener, for which its handler waits. */
-function startPod(sim: Testbed, { loadMs, fromBeginning = false, keepKafkaJSLoop = false }: NewGroup) {
+function startPod(sim: Testbed, { loadMs, fromBeginning = false }: NewGroup) {
   const load = loadMs > 0 ? () => sleep(loadMs) : undefined
-  const service = sim.service(
-    { fromBeginning, assignor: { keepKafkaJSLoop, onPartitionsAssigned: load } },
-    rebalanceEvents,
-  )
+  const service = sim.service({ fromBeginning, assignor: { onPartitionsAssigned: load } }, rebalanceEvents)
   let loaded = Promise.resolve()
   if (load && !service.assignor) service.on('GROUP_JOIN', () => (loaded = load()))
   return service.start({ eachMessage: () => loaded.then(() => sleep(2)) })

@@ -15,8 +15,6 @@ export type CallbackDurations = Partial<Record<Kind, number>>
 interface Member {
   readonly name: string
   readonly killed?: boolean
-  /** kafkajs' loop may rejoin while it still works off batches. Only a partition's first record then waits. */
-  readonly spec?: { keepKafkaJSLoop?: boolean }
   /** When it last joined as a new member, and so knew that it had no partitions; -1 if never. */
   readonly newAt: number
   /** By partition: when the coordinator last sent the member an assignment with that partition. */
@@ -141,7 +139,7 @@ export class Callbacks {
         continue
       }
       if ('assigned' in has && !owned.has(key)) fail(`${key} is ${what} and had not been assigned`)
-      const call = !member.spec?.keepKafkaJSLoop && recorder.runningOn(key).find(call => call.member === member.name)
+      const call = recorder.runningOn(key).find(call => call.member === member.name)
       if (call && !((what === 'lost' || this.mayHaveLost(member, call.calledAt)) && this.hasTimedOut(call.calledAt)))
         fail(`${key} is ${what} while a handler works on it`)
       if (what === 'lost' && !member.mayHaveLost(usedAt.get(key) ?? 0))
@@ -169,7 +167,6 @@ export class Callbacks {
     const key = partitionKey(call)
     const fail = (text: string) => this.sim.fail('callbacks', `${member.name} handles ${recordKey(call)}${text}`)
     if ('assigned' in has && !view.prepared.has(key)) fail(' before any onPartitionsAssigned for it has returned')
-    if (member.spec?.keepKafkaJSLoop) return
     if (view.failed.has(key)) fail(', although its onPartitionsAssigned has thrown')
     view.usedAt.set(key, call.start)
     for (const { what, keys, since } of running)

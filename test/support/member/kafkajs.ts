@@ -1,6 +1,7 @@
 /** The program that a `MemberProcess` runs by default: one kafkajs consumer, with or without this package. */
 import { readFile } from 'node:fs/promises'
 import { type Consumer, type ConsumerRunConfig, Kafka, type LogEntry, type PartitionAssigner } from 'kafkajs'
+import type { AssignorFactory } from '../../../src'
 import { routedSockets } from '../proxy'
 import type { MemberConfig } from './protocol'
 import { handle, report, serve } from './serve'
@@ -37,7 +38,8 @@ function createAssignor(config: MemberConfig, state?: State) {
   if (state && !withoutWarmUp) all.onWarmUp = ({ partitions }) => state.load(partitions)
   if (store) all.onPartitionsAssigned = () => readFile(store)
   for (const callback of observe) all[callback] = ({ partitions }) => void report('callback', { callback, partitions })
-  return assignors[factories[assigner]](all)
+  const factory: AssignorFactory = assignors[factories[assigner]]
+  return factory(all)
 }
 
 function reportLog({ label, log: { timestamp, message, ...fields } }: LogEntry): void {

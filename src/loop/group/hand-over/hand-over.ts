@@ -1,4 +1,5 @@
 import type { HandOverFields } from '../../../assignment/subscription'
+import { listOf } from '../../../cluster/by-topic'
 import { isInKubernetes } from '../../../options/defaults'
 import { partitionsByTopic } from '../../../planner/partition-lists'
 import type { AssignmentExtension } from '../../../protocol'
@@ -8,7 +9,7 @@ import { counted } from '../../../report/wording'
 import { timers, within } from '../../../support/timing'
 import type { Group } from '../group'
 import type { Membership } from '../membership'
-import { listOf, type Partition } from '../partitions'
+import type { Partition } from '../partitions'
 import { WarmUps } from './warm-up'
 
 /** The session timeout of a leaving member: the lowest that a broker accepts by default. */

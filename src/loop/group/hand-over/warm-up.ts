@@ -1,4 +1,4 @@
-import { nameOf } from '../../../cluster/by-topic'
+import { listOf, nameOf } from '../../../cluster/by-topic'
 import type { MemberOptions } from '../../../options/defaults'
 import { partitionsByTopic } from '../../../planner/partition-lists'
 import type { AssignmentExtension, PartitionList } from '../../../protocol'
@@ -8,7 +8,6 @@ import { counted } from '../../../report/wording'
 import type { InBackground } from '../../../support/background'
 import { describeError } from '../../../support/errors'
 import { now, timers } from '../../../support/timing'
-import { listOf } from '../partitions'
 
 /** A partition that the leader will move to this member in a hand-over. */
 type Incoming = Arrival & { readonly topic: string; readonly id: number }

@@ -1,5 +1,5 @@
 import { changesSince, type PlannedGroup, plannedGroup } from '../../../assignment/changes'
-import { LastOwners } from '../../../assignment/owners'
+import { LastOwners } from '../../../assignment/moves/owners'
 import type { AssignorOptions } from '../../../options'
 import { plan } from '../../../planner'
 import type { PartitionList, PlanMember, Strategy } from '../../../planner/types'

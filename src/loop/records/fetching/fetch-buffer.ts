@@ -1,6 +1,7 @@
 import type { FetchedPartition } from '../../../cluster/requests'
+import type { Batch } from '../../../kafkajs/batch'
 import type { Partition } from '../../group/partitions'
-import type { Batch, BatchSummary, Service } from '../service'
+import type { BatchSummary, Service } from '../service'
 
 /** The records that one Fetch response contained for one partition. */
 interface Chunk {

@@ -1,5 +1,6 @@
 import { jest } from '@jest/globals'
 import type { ByTopic, FetchedPartition, FetchSettings } from '../../../cluster/requests'
+import type { Batch } from '../../../kafkajs/batch'
 import { unguarded } from '../../../support/background'
 import { Condition } from '../../../support/timing'
 import { AssignedCalls } from '../../group/assigned-calls'
@@ -11,7 +12,7 @@ import type { Lookup } from '../positions/cursor'
 import { Seeks } from '../positions/seeks'
 import { Starts } from '../positions/starts'
 import { Retries } from '../retries'
-import type { Attempt, Batch, Service } from '../service'
+import type { Attempt, Service } from '../service'
 import { RunState } from '../state'
 
 export const kafkaError: (code: number) => Error = require('kafkajs/src/protocol/error').createErrorFromCode

@@ -1,14 +1,13 @@
 // A new group seeks to offset 40 of 100 in each of 12 partitions, on three brokers, as the recipe for a timestamp does.
 import type { ServiceOptions } from '../../driver/service'
-import { at, type Expected, range, sleep, some, topic } from '../helpers'
+import { at, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { withoutListeners } from '../stores'
 
 const seeks =
-  (from: 'callback' | 'listener', options: ServiceOptions, lost: Expected): Script =>
+  (from: 'callback' | 'listener', options: ServiceOptions): Script =>
   async testbed => {
-    const breaks = options.assignor?.keepKafkaJSLoop ? { seekIgnored: "kafkajs' lookup overwrites the seek" } : {}
-    const sim = testbed({ partitions: 12, records: 100, brokers: 3, initialDelay: 3000, assigner: 'sticky', breaks })
+    const sim = testbed({ partitions: 12, records: 100, brokers: 3, initialDelay: 3000, assigner: 'sticky' })
     for (const _ of range(2)) {
       async function seek(partitions: readonly number[] = []) {
         const uncommitted = partitions.filter(id => sim.committed[id]! < 0)
@@ -23,22 +22,15 @@ const seeks =
     }
     await sleep(30_000)
     const wanted = sim.handled.filter(({ offset }) => offset >= 40)
-    sim.check('lost', 12 * 60 - new Set(wanted.map(({ partition, offset }) => `${partition}@${offset}`)).size, lost)
+    sim.check('lost', 12 * 60 - new Set(wanted.map(({ partition, offset }) => `${partition}@${offset}`)).size, 0)
   }
 
 export default {
-  "callback seeks: kafkajs' loop can overwrite the seeks of onPartitionsAssigned": withoutStock(
-    seeks('callback', { assignor: { keepKafkaJSLoop: true } }, some),
-  ),
-  'callback seeks: with fromBeginning, an overwritten seek loses nothing': withoutStock(
-    seeks('callback', { assignor: { keepKafkaJSLoop: true }, fromBeginning: true }, 0),
-  ),
   "callback seeks: the package's loop keeps the seeks of onPartitionsAssigned": withoutStock(
-    seeks('callback', { assignor: { keepKafkaJSLoop: false } }, 0),
+    seeks('callback', { assignor: { keepKafkaJSLoop: false } }),
   ),
   'callback seeks: a bare stickyAssignor() keeps the seeks of a GROUP_JOIN listener, as stock does': seeks(
     'listener',
     {},
-    0,
   ),
 } satisfies Scripts

@@ -104,7 +104,7 @@ type Trouble = (sim: Testbed, setWrite: (write: () => unknown) => void) => Promi
 
 /** Runs buffer.js through `trouble`. No commit may cover an unwritten record, and the buffer must keep to its size. */
 const buffers =
-  (trouble: Trouble, keepKafkaJSLoop: boolean): Script =>
+  (trouble: Trouble): Script =>
   async testbed => {
     const sim = testbed({ partitions: 4 })
     const written = () => new Set(storedLines(world).flatMap(line => /^\d \d+/.exec(line) ?? []))
@@ -120,7 +120,7 @@ const buffers =
       return process === 'first' ? write() : sleep(300)
     }
     const env = { MAX_RECORDS: String(MAX_RECORDS) }
-    const world: World = { sim, files: new Map(), output: new Set(), before, env, keepKafkaJSLoop }
+    const world: World = { sim, files: new Map(), output: new Set(), before, env }
     let committedUnwritten = 0
     setInterval(() => (committedUnwritten = Math.max(committedUnwritten, unwrittenBelow(sim.committed))), 1000)
     const stopTraffic = sim.stream(1000, 5)
@@ -162,12 +162,10 @@ const troubles: Record<string, Trouble> = {
   },
 }
 
-const bufferScripts = Object.entries(troubles).flatMap(([what, trouble]) =>
-  [false, true].map(keepKafkaJSLoop => [
-    `example: buffer.js commits only written records if ${what}${keepKafkaJSLoop ? ", on kafkajs' loop" : ''}`,
-    withoutStock(buffers(trouble, keepKafkaJSLoop)),
-  ]),
-)
+const bufferScripts = Object.entries(troubles).map(([what, trouble]) => [
+  `example: buffer.js commits only written records if ${what}`,
+  withoutStock(buffers(trouble)),
+])
 
 /** Runs one member of buffer.js whose buffer never fills. Each write awaits `write`. */
 async function launchBuffer(sim: Testbed, write: (records: { partition: number; offset: string }[]) => unknown) {

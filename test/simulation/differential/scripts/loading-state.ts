@@ -113,16 +113,14 @@ const hangWithLimit =
   }
 
 /** Without maxPollIntervalMs, either the records are read or the liveness probe fails, as with a handler that hangs. */
-const hangWithoutLimit =
-  (options: ServiceOptions = {}): Script =>
-  async testbed => {
-    const sim = testbed({ partitions: 4, breaks: { lost: 'the pod waits for its restart' } })
-    const { service } = await hangsOnce(sim, options)
-    const end = sim.stream(1000)
-    await sleep(420_000).then(end)
-    await sleep(10_000)
-    sim.check('unreadWhileHealthy', isHealthy(service) ? sim.unhandled : 0, 0)
-  }
+const hangWithoutLimit: Script = async testbed => {
+  const sim = testbed({ partitions: 4, breaks: { lost: 'the pod waits for its restart' } })
+  const { service } = await hangsOnce(sim, {})
+  const end = sim.stream(1000)
+  await sleep(420_000).then(end)
+  await sleep(10_000)
+  sim.check('unreadWhileHealthy', isHealthy(service) ? sim.unhandled : 0, 0)
+}
 
 /** Long after maxPollIntervalMs, the service restarts its consumer within the process. */
 const hangAndNewRun: Script = async testbed => {
@@ -133,30 +131,6 @@ const hangAndNewRun: Script = async testbed => {
   await sleep(180_000)
   await pod.service.consumer.disconnect()
   await pod.start()
-  await sleep(60_000)
-  sim.expect({ unhandled: 0 })
-  sim.check('healthy', isHealthy(pod.service), true)
-}
-
-/** On kafkajs' loop too, a call may take as long as the session, if that is longer than five minutes. */
-const longLoadInALongSession: Script = async testbed => {
-  const sim = testbed({ records: 1 })
-  const { service, start } = stateful(sim, () => sleep(480_000), { keepKafkaJSLoop: true, sessionTimeout: 600_000 })
-  await start()
-  await sleep(470_000)
-  sim.check('healthy', isHealthy(service), true)
-  await sleep(30_000)
-  sim.expect({ unhandled: 0 })
-}
-
-const hangAndNewRunOfKafkaJS: Script = async testbed => {
-  const sim = testbed({ partitions: 2, records: 5 })
-  let loads = 0
-  const pod = stateful(sim, () => loads++ === 0 && forever(), { keepKafkaJSLoop: true })
-  await pod.start()
-  await sleep(360_000)
-  await pod.service.consumer.stop()
-  await pod.service.run(pod.run)
   await sleep(60_000)
   sim.expect({ unhandled: 0 })
   sim.check('healthy', isHealthy(pod.service), true)
@@ -318,12 +292,6 @@ export default {
   'the store is away for 3 s while a pod stops': storeOutage(3000),
   'the store is away for 3 s, and restartOnFailure says no': storeOutage(3000, noRestart),
   'the store is away for 3 s in an eager group': storeOutage(3000, {}, { assigner: 'sticky' }),
-  "the store is away for 3 s on kafkajs' loop": storeOutage(3000, { keepKafkaJSLoop: true }),
-  "the store is away for 3 s on kafkajs' loop, with three brokers": storeOutage(
-    3000,
-    { keepKafkaJSLoop: true },
-    { brokers: 3 },
-  ),
   'one partition cannot be loaded': oneBadPartition(1, 5),
   'one partition cannot be loaded by any of three pods': oneBadPartition(3, 0),
   'the retry option counts for a load': firstLoadsThrow(20, away, patient, { crashes: 0, unhandled: 0 }),
@@ -335,13 +303,10 @@ export default {
   'a stop waits for one retry of a load at most': withoutStock(stopDuringRetries),
 
   'a load hangs beyond maxPollIntervalMs': hangWithLimit(60_000),
-  'a load hangs, and there is no maxPollIntervalMs': withoutStock(hangWithoutLimit()),
-  "a load hangs on kafkajs' loop": withoutStock(hangWithoutLimit({ keepKafkaJSLoop: true })),
+  'a load hangs, and there is no maxPollIntervalMs': withoutStock(hangWithoutLimit),
   'a load hangs, and the consumer is run again': withoutStock(hangAndNewRun),
-  "a load hangs on kafkajs' loop, and the consumer is run again": withoutStock(hangAndNewRunOfKafkaJS),
   'a load hangs, and the HEARTBEAT events end': heartbeatEvents,
   'a load takes eight minutes': withoutStock(longLoad),
-  "a load takes eight minutes on kafkajs' loop, in a session of ten": withoutStock(longLoadInALongSession),
   'records arrive during the first load': recordsDuringTheLoad(() => () => sleep(3000)),
   'records arrive while the first load is retried': recordsDuringTheLoad(() => throwsFor(3000), { latency: 10 }),
   'records arrive during the first load, and the partition moves': withoutStock(movesDuringTheLoad),

@@ -52,16 +52,20 @@ async function movedBy(sim: Testbed, change: () => Promise<unknown>): Promise<nu
 function promisesIn({ options, warns }: Mode): Record<string, Script> {
   const isOwnLoop = !warns && !options.assignor?.keepKafkaJSLoop
 
-  /** A service in this mode, which notes its callbacks and reports. */
+  const onOwnLoop = (calls: string[]) => (isOwnLoop ? calls : [])
+
+  /** A service in this mode, which notes its reports and, on the package's loop, its partition callbacks. */
   function create(sim: Testbed, more: AssignorOptions = {}) {
     const told: string[] = []
     const reports: RebalanceReport[] = []
     const note = (what: string) => (event: PartitionsEvent) =>
       told.push(`${what} ${Object.entries(event.partitions).map(([name, ids]) => `${name} ${ids}`)}`)
     const assignor: AssignorOptions = {
-      onPartitionsAssigned: note('assigned'),
-      onPartitionsRevoked: note('revoked'),
-      onPartitionsLost: note('lost'),
+      ...(isOwnLoop && {
+        onPartitionsAssigned: note('assigned'),
+        onPartitionsRevoked: note('revoked'),
+        onPartitionsLost: note('lost'),
+      }),
       onRebalance: report => reports.push(report),
       ...options.assignor,
       ...more,
@@ -94,12 +98,28 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
         await service.consumer.disconnect()
         await sleep(1000)
         sim.check(`after ${run}`, status(), ['stopped', false, true, 0, true])
-        sim.check(`told ${run}`, service.told.splice(0), ['assigned orders 0,1', 'revoked orders 0,1'])
+        sim.check(`told ${run}`, service.told.splice(0), onOwnLoop(['assigned orders 0,1', 'revoked orders 0,1']))
         const reports = service.reports.splice(0).map(({ reason, role, gained }) => [reason, role, gained[topic]])
         sim.check(`reports ${run}`, reports, [['first join', 'leader', [0, 1]]])
       }
       const warnings = service.lines.filter(({ label }) => label === 'WARN').map(({ event, reason }) => [event, reason])
       sim.check('warnings', warnings, warns ? [['fallback-to-kafkajs', warns]] : [])
+    },
+
+    "a partition callback runs on the package's loop, or is refused before the first JoinGroup": async testbed => {
+      const sim = testbed({ records: 1 })
+      const start = async () => create(sim, { onPartitionsRevoked() {} }).start()
+      const refusal = await start().then(
+        () => [],
+        error => [error.code, error.field, /Do not delete a callback that flushes or seeks/.test(error.message)],
+      )
+      await sleep(120_000)
+      sim.check('refusal', refusal, isOwnLoop ? [] : ['STICKY_ERR_INVALID_OPTION', 'onPartitionsRevoked', true])
+      const hasJoined = sim.services.some(service => service.sent('JoinGroup').length > 0)
+      sim.check('has joined', hasJoined, isOwnLoop)
+      const isHealthy = sim.services.some(service => service.status!.healthy)
+      sim.check('is healthy', isHealthy, isOwnLoop)
+      sim.expect({ handled: isOwnLoop ? 1 : 0 })
     },
 
     'status() is unhealthy from a CRASH without a restart until the next run': async testbed => {
@@ -125,28 +145,29 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
       await sim.until(() => sim.committed[0] === 1)
     },
 
-    'a removed member is told that its partitions are lost': async testbed => {
+    'a removed member reports that its partitions are lost': async testbed => {
       const sim = testbed({ records: 1 })
       const service = create(sim)
       service.process.run(() => void service.start({ eachMessage: () => sleep(2000) }))
-      await sim.until(() => service.told.length > 0)
+      await sim.until(() => service.reports.length > 0)
       await sleep(1000)
       service.process.freeze(10_000)
       await sleep(30_000)
-      sim.check('told', service.told, ['assigned orders 0', 'lost orders 0', 'assigned orders 0'])
+      sim.check('told', service.told, onOwnLoop(['assigned orders 0', 'lost orders 0', 'assigned orders 0']))
       sim.check('warnings', logged(service, 'partitions-lost').length, 1)
       const { lostMembership, reason } = service.reports.at(-1)!
       sim.check('report', [lostMembership, reason], [true, 'the coordinator responded with UNKNOWN_MEMBER_ID'])
     },
 
-    'a member that stops after its session has run out is told that its partitions are lost': async testbed => {
+    'a member that stops after its session has run out reports that its partitions are lost': async testbed => {
       const sim = testbed()
       const service = await create(sim).start()
       await sleep(1000)
       sim.network.cuts.set(service.name, sim.now + 600_000)
       await sleep(10_000)
       await sim.time(service.consumer.disconnect(), 300_000)
-      sim.check('told', service.told, ['assigned orders 0', 'lost orders 0'])
+      sim.check('told', service.told, onOwnLoop(['assigned orders 0', 'lost orders 0']))
+      if (!isOwnLoop) sim.check('warnings', logged(service, 'partitions-lost').length, 1)
     },
 
     'the service is not told of a foreign topic that a stock leader assigns': async testbed => {
@@ -158,7 +179,7 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
       await service.consumer.subscribe({ topics: [topic] })
       await service.run()
       await sleep(10_000)
-      sim.check('told', service.told, ['assigned orders 1'])
+      sim.check('told', service.told, onOwnLoop(['assigned orders 1']))
       sim.check('reported', Object.keys(service.reports.at(-1)!.assigned), [topic])
       sim.check('partitionsInStatus', service.status!.partitions, 1)
       sim.check('events', service.emitted('RECEIVED_UNSUBSCRIBED_TOPICS').length, 1)
@@ -297,24 +318,6 @@ const revokesBeside = (second: NonNullable<ServiceOptions['alsoLists']>[number],
 const scripts: Scripts = {
   "with kafkajs' roundRobin as its second assigner, a member revokes only what moves": revokesBeside('stock', 2),
   'with rangeAssignor as its second assigner, a member revokes everything': revokesBeside('range', 4),
-  'with a custom second assigner, a member revokes everything': revokesBeside('foreign', 4),
-
-  // The package's loop sends heartbeats during a batch, so this cannot happen there.
-  "on kafkajs' loop, a member that learns of its removal from a commit loses its partitions": withoutStock(
-    async testbed => {
-      const sim = testbed({ partitions: 1, records: 1 })
-      const told: string[] = []
-      const assignor = {
-        keepKafkaJSLoop: true,
-        onPartitionsRevoked: () => void told.push('revoked'),
-        onPartitionsLost: () => void told.push('lost'),
-      }
-      let batches = 0
-      await sim.start({ eachBatch: async () => void (batches++ === 0 && (await sleep(45_000))) }, { assignor })
-      await sleep(90_000)
-      sim.check('told', told.slice(0, 1), ['lost'])
-    },
-  ),
 }
 for (const [name, mode] of Object.entries(modes))
   for (const [promise, script] of Object.entries(promisesIn(mode)))

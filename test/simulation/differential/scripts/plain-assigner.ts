@@ -1,8 +1,8 @@
-// What a plain assigner changes for a running service, as its checklist in docs/migrating.md says.
+// What a service with a plain assigner has from kafkajs' loop, and from any sticky assignor.
 import type { EachBatch } from '../../driver/service'
-import { at, type Expected, outcome, quick, range, sleep, some } from '../helpers'
-import { type Script, type Scripts, withoutStock } from '../script'
-import { offsetsAfter, type Row, rowOf, rowsOf, withDatabase } from '../stores'
+import { type Expected, quick, range, sleep, some } from '../helpers'
+import type { Script, Scripts } from '../script'
+import { rowsOf, withDatabase } from '../stores'
 import { supervise } from '../supervise'
 import type { Testbed } from '../testbed'
 
@@ -35,40 +35,6 @@ const oneMorePod: Script = async testbed => {
   await sleep(10_000)
   sim.check('partitions of the new pod', newPod.assigned.length, 0)
 }
-
-/** A pod writes its buffer every 10 s. Its JoinGroup fails, so the callbacks run, but kafkajs keeps its positions. */
-const buffersInFailedRound = (discards: boolean, lost: Expected) =>
-  withoutStock(async testbed => {
-    const { sim, database } = withDatabase(testbed, { assigner: 'sticky' })
-    const buffer: Row[] = []
-    const onPartitionsAssigned = () => discards && buffer.splice(0)
-    const pod = sim.service({ assignor: { keepKafkaJSLoop: true, onPartitionsAssigned } })
-    setInterval(() => {
-      const rows = buffer.splice(0)
-      database.write(...rows)
-      if (rows.length > 0) pod.consumer.commitOffsets(offsetsAfter(...rows)).catch(() => {})
-    }, 10_000)
-    await pod.start({ autoCommit: false, eachMessage: payload => buffer.push(rowOf(payload)) })
-    const end = sim.stream(200)
-    await sleep(12_000)
-    void sim.inNextRound(pod, 'JoinGroup', () => sim.cluster.moveCoordinator(1, 6000))
-    await sleep(30_000).then(end)
-    await sleep(30_000)
-    sim.check('lost', database.lost, lost)
-  })
-
-/** `onPartitionsRevoked` commits the handled records at `disconnect()`. */
-const commitsAtStop = (keepKafkaJSLoop: boolean, committed: number) =>
-  withoutStock(async testbed => {
-    const sim = testbed({ assigner: 'sticky', records: 5 })
-    let commit = 'was not tried'
-    const onPartitionsRevoked = async () => (commit = await outcome(pod.consumer.commitOffsets([at(5)])))
-    const pod = sim.service({ assignor: { keepKafkaJSLoop, onPartitionsRevoked } })
-    await pod.start({ autoCommit: false })
-    await sleep(1000).then(pod.consumer.disconnect)
-    sim.check('the commit', commit, 'resolves')
-    sim.expect({ handled: 5, committed: [committed] })
-  })
 
 /** A pod stops in the middle of a batch, whose `eachBatch` returns early. A second pod then starts. */
 const returnsEarly =
@@ -138,8 +104,6 @@ const goesThrough =
   }
 
 export default {
-  "plain assigner: a callback's commit at a stop resolves, and commits nothing": commitsAtStop(true, -1),
-  "plain assigner: the package's loop makes that commit": commitsAtStop(false, 5),
   'plain assigner: an eachBatch that returns at a stop loses the rest of its batch': returnsEarly(true, some),
   'plain assigner: without eachBatchAutoResolve, that eachBatch loses nothing': returnsEarly(false, 0),
   'plain assigner: a group behind its retention skips the records that remain': isBehindRetention(false, 0),
@@ -148,14 +112,6 @@ export default {
   'plain assigner: such a group recovers if its pods exit': goesThrough(cannotStoreGroup, { exits: true }, 0),
   'plain assigner: a group that had no coordinator stays stopped': goesThrough(hasNoCoordinator, { exits: false }, 20),
   'plain assigner: that group recovers too if its pods exit': goesThrough(hasNoCoordinator, { exits: true }, 0),
-  'plain assigner: a callback that discards buffered records loses them after a failed round': buffersInFailedRound(
-    true,
-    count => count > 0,
-  ),
-  'plain assigner: a service that keeps its buffered records loses none after a failed round': buffersInFailedRound(
-    false,
-    0,
-  ),
   'plain assigner: the partitions of a pod that dies at each start stay unread': diesAtEachStart,
   'plain assigner: a new pod gets no partition while each of the others has one': oneMorePod,
 } satisfies Scripts

@@ -1,9 +1,9 @@
-// The plain assigner, with default options, while partitions move to other brokers and topics grow. Stock kafkajs joins
-// from within a fetch in both cases, and the plain assigner only in the second (docs/maintainers/kafkajs-loop.md).
+// The plain assigner, with default options, while partitions move to other brokers and topics grow. kafkajs joins from
+// within a fetch in both cases.
 import type { AssignorOptions, RebalanceReport } from '../../../../src'
 import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { at, atMost, below, range, sleep, some, topic } from '../helpers'
+import { atMost, below, range, sleep, some, topic } from '../helpers'
 import { costOf, grow, type Maintenance, moveAtOnce, moveOneByOne, moveWithStaleMetadata } from '../maintenance'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
@@ -47,6 +47,7 @@ async function startPair(sim: Testbed, options: ServiceOptions = plain, ofFollow
   const { generation } = sim.group
   return {
     follower,
+    end,
     rebalances: () => sim.group.generation - generation,
     /** Moves some of the follower's partitions, and gives the group time to settle. */
     move(count = 1) {
@@ -68,66 +69,19 @@ async function startPair(sim: Testbed, options: ServiceOptions = plain, ofFollow
   }
 }
 
-const nobodyJoins = (options: ServiceOptions, noReplicaError = errors.notLeader) =>
-  withoutStock(async testbed => {
-    const sim = testbed(cluster)
+const followersPartitionsMove =
+  (options: ServiceOptions, noReplicaError = errors.notLeader): Script =>
+  async testbed => {
+    const sim = testbed(withJoins)
     sim.cluster.noReplicaError = noReplicaError
-    const { move, rebalances, expectAllHandled } = await startPair(sim, options)
-    const { joins } = sim
-    await moveOneByOne(sim)
-    await move(3)
-    await expectAllHandled()
-    sim.check(
-      'pods that have met a former leader',
-      sim.services.filter(pod => pod.hasLogged(/Response Fetch/)).length,
-      2,
-    )
-    sim.check('rebalances', rebalances(), 0)
-    sim.expect({ joins, duplicates: 0 })
-  })
-
-async function expectNoCost(sim: Testbed, stored: Set<string>) {
-  await sleep(15_000)
-  const { rebalances, joins } = await costOf(sim, moveOneByOne)
-  sim.check('lost', sim.sent - stored.size, 0)
-  sim.check('rebalances', rebalances, 0)
-  sim.check('joins', joins, 0)
-  sim.expect({ duplicates: 0, crashes: 0 })
-}
-
-/** The handler ignores a record while its state is not loaded. */
-const loadsState: Script = async testbed => {
-  const sim = testbed(startingTogether)
-  const stored = new Set<string>()
-  for (const _ of range(4)) {
-    let isLoaded = false
-    const onPartitionsRevoked = () => void (isLoaded = false)
-    const onPartitionsAssigned = () => sleep(1000).then(() => (isLoaded = true))
-    const pod = sim.service(plainWith({ keepKafkaJSLoop: true, onPartitionsRevoked, onPartitionsAssigned }))
-    void pod.start({ eachMessage: each => isLoaded && stored.add(`${each.partition},${each.message.offset}`) })
+    const { follower, move, rebalances, end } = await startPair(sim, options)
+    for (const count of [1, 2, 3]) await move(count)
+    await sleep(30_000).then(end)
+    await sleep(30_000)
+    sim.check('has met a former leader', follower.hasLogged(/Response Fetch/), true)
+    sim.check('rebalances', rebalances(), atMost(1))
+    sim.expect({ unhandled: 0, crashes: atMost(1) })
   }
-  await expectNoCost(sim, stored)
-}
-
-/** Writes and commits every 5 s. When it gets partitions, it drops its buffer, and expects those records again. */
-const dropsBuffer: Script = async testbed => {
-  const sim = testbed(startingTogether)
-  const stored = new Set<string>()
-  for (const _ of range(4)) {
-    const buffer: [number, number][] = []
-    const pod = sim.service(plainWith({ keepKafkaJSLoop: true, onPartitionsAssigned: () => void buffer.splice(0) }))
-    setInterval(() => {
-      const offsets = [...new Map(buffer)].map(([id, offset]) => at(offset + 1, id))
-      for (const each of buffer.splice(0)) stored.add(each.join())
-      if (offsets.length > 0) pod.consumer.commitOffsets(offsets).catch(() => {})
-    }, 5000)
-    void pod.start({
-      autoCommit: false,
-      eachMessage: each => buffer.push([each.partition, Number(each.message.offset)]),
-    })
-  }
-  await expectNoCost(sim, stored)
-}
 
 /** A pod joins as the topic grows, so that each of the leader's fetchers joins, all in one generation. */
 const reportsOnce: Script = async testbed => {
@@ -147,7 +101,7 @@ const reportsOnce: Script = async testbed => {
   sim.expect({ joinsInFetches: some })
 }
 
-/** The topic comes back on other brokers, with more records than before. Afterwards, moves cause no join again. */
+/** The topic comes back on other brokers, with more records than before. */
 const topicIsRecreated =
   (asItIsDeleted?: (sim: Testbed) => unknown): Script =>
   async testbed => {
@@ -167,8 +121,6 @@ const topicIsRecreated =
     sim.fill(30)
     await sleep(90_000)
     sim.expect({ unhandled: atMost(1) })
-    const { joins } = await costOf(sim, moveOneByOne)
-    sim.check('joins in later moves', joins, ours => ours === 0)
   }
 
 /** The brokers give up the partitions before the metadata lack the topic. So no Fetch finds the topic missing. */
@@ -202,11 +154,11 @@ const leadersChangeBeforeFirstCommit =
     sim.fill(5)
     await sleep(10_000)
     sim.check('refused pods', sim.services.filter(pod => pod.hasLogged(/Response ListOffsets/)).length, some)
-    sim.check('rebalances', sim.group.generation - generation, 1)
+    sim.check('rebalances', sim.group.generation - generation, unsureMs > 0 ? atMost(1) : 1)
     sim.expect({ unhandled: 0, crashes: 0 })
   }
 
-/** The metadata stay stale for longer than the session. Stock kafkajs sends its requests without a pause then. */
+/** The metadata stay stale for longer than the session. kafkajs sends its requests without a pause then. */
 const metadataStayStale: Script = async testbed => {
   const sim = testbed({ ...cluster, latency: 2 })
   const maxWaitTimeInMs = 500
@@ -217,7 +169,7 @@ const metadataStayStale: Script = async testbed => {
   const [since, { length }, seconds] = [sim.now, follower.requests, 40]
   await sleep(seconds * 1000)
   sim.check('has met the former leader', follower.hasLogged(/Response Fetch/), true)
-  sim.check('requests in a second', (follower.requests.length - length) / seconds, below(50))
+  sim.check('requests in a second', (follower.requests.length - length) / seconds, atMost(1.1))
   sim.check('seconds between heartbeats', seconds / follower.emitted('HEARTBEAT', since).length, below(4))
   sim.check('rebalances', rebalances(), 0)
   // Any disconnect() of kafkajs waits for the fetches from the other brokers, and then for its LeaveGroup.
@@ -268,14 +220,10 @@ const scaleOut: Script = async testbed => {
 }
 
 const reportsOnlyRebalances: Script = async testbed => {
-  const sim = testbed(cluster)
-  const [calls, measured, reports]: [string[], string[], RebalanceReport[]] = [[], [], []]
+  const sim = testbed(withJoins)
+  const [measured, reports]: [string[], RebalanceReport[]] = [[], []]
   const measure = (name: string) => () => void measured.push(name)
   const assignor: AssignorOptions = {
-    keepKafkaJSLoop: true,
-    onPartitionsAssigned: () => sleep(2000).then(() => calls.push('assigned')),
-    onPartitionsRevoked: () => sleep(200).then(() => calls.push('revoked')),
-    onPartitionsLost: () => calls.push('lost'),
     onRebalance: report => reports.push(report),
     stormWatch: { rebalances: 2, moves: 2 },
     metrics: {
@@ -285,23 +233,16 @@ const reportsOnlyRebalances: Script = async testbed => {
       callbackFailed: measure('callbackFailed'),
     },
   }
-  const { follower, move } = await startPair(sim, plain, { assignor })
+  const { follower, move } = await startPair(sim, plain, plainWith(assignor))
   const { length } = follower.lines
   for (const i of range(10)) await move(1 + (i % 3))
   sim.check('reports', reports.length, 1)
   sim.check('metrics', [...measured], ['rebalanced'])
   sim.check('lines of the package', follower.lines.slice(length).filter(({ event }) => event).length, 0)
-  sim.check('callbacks', [...calls], ['assigned'])
 
   await sim.start({}, plain)
   await sleep(10_000)
   sim.check('moved next', sim.services[0]!.lines.findLast(({ event }) => event === 'rebalance')!.moved, 2)
-  const { assign, revoke } = reports.at(-1)!.phasesMs
-  sim.check(
-    'seconds of the callbacks in the next report',
-    [assign, revoke].map(ms => (ms / 1000).toFixed(1)),
-    ['2.0', '0.2'],
-  )
 }
 
 /** A pod joins, and the follower finds that the topic has grown before a heartbeat has told it of that rebalance. */
@@ -350,12 +291,10 @@ const scripts: Scripts = {
   '12 pods rebalance as rarely as with stock in a deploy': costsAsWithStock(12, deploy),
   '12 pods rebalance as rarely as with stock in a deploy while partitions move': costsAsWithStock(12, moveInDeploy),
   '12 pods that have started together rebalance as rarely as with stock if the topic grows': costsAsWithStock(12, grow),
-  'nobody joins when partitions move': nobodyJoins(plain),
-  'nobody joins when partitions move on Kafka 2.4': nobodyJoins(plain, errors.replicaNotAvailable),
-  'nobody joins when partitions move under the emergency switch': nobodyJoins({ keepKafkaJSLoop: true }),
-  'nobody joins when partitions move in a fallback': nobodyJoins({ alsoLists: ['foreign'] }),
-  'a service that ignores records while its state loads loses none': withoutStock(loadsState),
-  'a service that drops its buffer when it gets partitions loses no record': withoutStock(dropsBuffer),
+  "a follower's moves cause no more rebalances than with stock": followersPartitionsMove(plain),
+  'nor do they on Kafka 2.4': followersPartitionsMove(plain, errors.replicaNotAvailable),
+  'nor do they under the emergency switch': followersPartitionsMove({ keepKafkaJSLoop: true }),
+  'nor do they in a fallback': followersPartitionsMove({ alsoLists: ['foreign'] }),
   'a leader whose fetchers all join reports the rebalance once': withoutStock(reportsOnce),
   'no more records of a recreated topic are skipped than with stock': topicIsRecreated(),
   'no more records of a recreated topic are skipped than with stock if only the metadata have lacked it':
@@ -364,11 +303,9 @@ const scripts: Scripts = {
     topicIsRecreated(cutMetadata),
   'a pod joins with one rebalance after partitions without a commit have got new leaders':
     leadersChangeBeforeFirstCommit(0),
-  "a pod joins with one rebalance while new leaders are unsure of their logs' ends": withoutStock(
+  "new leaders that are unsure of their logs' ends cause no more rebalances than with stock":
     leadersChangeBeforeFirstCommit(500),
-  ),
-  'stale metadata cause no flood of requests, no lost session and no slow disconnect()':
-    withoutStock(metadataStayStale),
+  'stale metadata cause no more requests than with stock, no lost session and no slow disconnect()': metadataStayStale,
   'nobody crashes if a new coordinator loads for 16 s': coordinatorLoads(2, 'move'),
   'nobody crashes if the same coordinator loads for 16 s': coordinatorLoads(1, 'move'),
   'reading goes on if the topic grows while a new coordinator loads': withoutStock(coordinatorLoads(2, 'growTopic')),
@@ -376,7 +313,7 @@ const scripts: Scripts = {
   'disconnect() takes no longer than with stock if the coordinator freezes': coordinatorFreezes,
   'an offset out of range is reset as with stock': offsetIsOutOfRange,
   'a scale-out logs no more errors than with stock': scaleOut,
-  'moves call no callback, and leave no trace in the next report': withoutStock(reportsOnlyRebalances),
+  'moves leave no trace in the reports': withoutStock(reportsOnlyRebalances),
   'a follower that joins from within a fetch during a rebalance keeps its share': withoutStock(growsInRebalance),
   'new partitions of a topic that the leader does not read get an owner': withoutStock(followersTopicGrows),
 }

@@ -165,14 +165,6 @@ const scripts: Scripts = {
     { keepKafkaJSLoop: true },
     atMost(0, 1),
   ),
-  "on kafkajs' loop, a callback that hangs does not outlast a short rebalanceTimeout": withoutStock(async testbed => {
-    const sim = testbed({ partitions: 2 })
-    const assignor = { keepKafkaJSLoop: true, onPartitionsRevoked: () => sleep(60_000) }
-    const first = await sim.start({}, { rebalanceTimeout: 10_000, assignor })
-    await sim.start({}, { rebalanceTimeout: 10_000 })
-    sim.check('members', sim.group.members.size, 2)
-    await sim.until(() => first.status!.partitions === 1)
-  }),
   'the options of a service may be frozen': consumesAll({ client: { retry: frozen }, retry: frozen, assignor: frozen }),
 }
 for (const [place, examples] of Object.entries(options))

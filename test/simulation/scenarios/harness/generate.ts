@@ -292,8 +292,6 @@ function mixedSteps(random: Random, config: Config, options: RandomOptions): Ste
     start(batch.at + 500)
   }
   if (faults === 'all' && random.chance(0.25)) addStoreFault(steps, random, config)
-  // After a fault, kafkajs' loop does not reliably tell when a membership has ended.
-  if (keepKafkaJSLoop && faults === 'all') config.callbacks = { assigned: config.callbacks.assigned ?? 0 }
   return steps
 }
 

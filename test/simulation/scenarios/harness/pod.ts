@@ -153,8 +153,9 @@ export class Pod extends Member {
 
   private assignorOptions(): AssignorOptions {
     const { config, clock } = this.sim
-    return {
-      ...this.sim.callbacks.of(this, config.callbacks, (what, keys, ms) => {
+    const callbacks =
+      !this.usesStockLoop &&
+      this.sim.callbacks.of(this, config.callbacks, (what, keys, ms) => {
         this.inCallback.add(clock.now, clock.now + ms)
         if (ms >= this.sim.callbackTimeoutMs) this.faults.add(clock.now, clock.now + ms)
         const limitMs = config.options.maxPollIntervalMs ?? Infinity
@@ -162,7 +163,9 @@ export class Pod extends Member {
           clock.at(clock.now + limitMs, null, 3, () => this.sim.sessions.mayLose(this))
         if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
         return what === 'assigned' ? this.seeking?.callback(keys) : undefined
-      }),
+      })
+    return {
+      ...callbacks,
       keepKafkaJSLoop: this.spec.keepKafkaJSLoop,
       rackId: this.spec.rack,
       groupInstanceId: this.instance,

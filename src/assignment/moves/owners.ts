@@ -1,8 +1,9 @@
-import { listsOf } from '../planner/input/claims'
-import { sizeOf, subtract } from '../planner/partition-lists'
-import type { ClaimedPartitions, PartitionList, Plan, PlanMember } from '../planner/types'
-import type { Work } from '../planner/work'
-import type { OwnerChanges } from '../report/rebalance-report'
+import { listsOf } from '../../planner/input/claims'
+import { sizeOf, subtract } from '../../planner/partition-lists'
+import type { ClaimedPartitions, PartitionList, Plan, PlanMember } from '../../planner/types'
+import type { Work } from '../../planner/work'
+import type { OwnerChanges } from '../../report/rebalance-report'
+import { countedByNewOwner } from './who-counts'
 
 /** A member, with what its subscription says about its earlier rounds. */
 export interface MemberHistory extends PlanMember {
@@ -70,7 +71,8 @@ export class LastOwners {
         if (movedIds.length > 0) moved.push({ topic, partitions: movedIds })
       }
       counts.ownerChanges += sizeOf(moved)
-      counts.ownerChangesCountedByLeader += sizeOf(moved) - countedBy(member, moved)
+      if (moved.length > 0)
+        counts.ownerChangesCountedByLeader += sizeOf(moved) - countedByNewOwner(moved, claimsOf(member))
       yield
     }
     return { ...counts, owners: new LastOwners(generation, table) }
@@ -129,16 +131,9 @@ export class LastOwners {
   }
 }
 
-/**
- * How many of the partitions that have `moved` to a member it counts by itself (see `Gains`). A member counts none in
- * its first round. Nor does it count a partition that it claims, because it cannot know that another member has owned
- * the partition meanwhile.
- */
-function countedBy(member: MemberHistory, moved: PartitionList[]): number {
-  const { lastGeneration, owned, released, revoked, isRemembered } = member
-  if (lastGeneration === null || moved.length === 0) return 0
-  const sent = isRemembered ? [owned, revoked] : [owned, released, revoked]
-  return sizeOf(sent.reduce<PartitionList[]>((rest, claims) => subtract(rest, listsOf(claims)), moved))
+/** What a member has claimed in its subscription; null in its first round. */
+function claimsOf({ lastGeneration, owned, released, revoked, isRemembered }: MemberHistory) {
+  return lastGeneration === null ? null : (isRemembered ? [owned, revoked] : [owned, released, revoked]).map(listsOf)
 }
 
 /** Enters `owner` for the claimed partitions, except those on which another member has a newer claim. */

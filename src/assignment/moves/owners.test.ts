@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { t } from '../loop/group/testing/fake-group'
-import { plan } from '../planner'
-import type { Plan } from '../planner/types'
-import { runAtOnce } from '../planner/work'
+import { t } from '../../loop/group/testing/fake-group'
+import { plan } from '../../planner'
+import type { Plan } from '../../planner/types'
+import { runAtOnce } from '../../planner/work'
 import { LastOwners, type MemberHistory } from './owners'
 
 const member = (memberId: string, generation: number | null, says: Partial<MemberHistory> = {}): MemberHistory => ({

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import type { PartitionMetadata } from '../cluster/requests'
-import { t } from '../loop/group/testing/fake-group'
-import { stockName } from '../protocol'
+import type { PartitionMetadata } from '../../cluster/requests'
+import { t } from '../../loop/group/testing/fake-group'
+import { stockName } from '../../protocol'
 import { Gains } from './gains'
 
 /** A member that got partitions 0 and 1 of four in its first round, and has revoked partition 2. */

@@ -1,0 +1,19 @@
+import { sizeOf, subtract } from '../../planner/partition-lists'
+import type { PartitionList } from '../../protocol'
+
+/**
+ * The rule by which the metrics count each move once. A partition's new owner counts the move (`Gains`), because it
+ * keeps running, whereas every deploy replaces the leader. The leader counts the moves that the new owner cannot see
+ * (`LastOwners`): those in its first round, which look like a new group's first assignment, and those of partitions
+ * that it claims, which another member has owned meanwhile.
+ *
+ * Returns how many of the `received` partitions their new owner counts.
+ *
+ * @param claims the lists of partitions in that member's subscription; null in its first round
+ */
+export function countedByNewOwner(
+  received: readonly PartitionList[],
+  claims: readonly (readonly PartitionList[])[] | null,
+): number {
+  return claims ? sizeOf(claims.reduce((rest, claimed) => subtract(rest, claimed), received)) : 0
+}
