@@ -100,6 +100,18 @@ export async function restartStaticMember(group: GroupDriver, order = ['stays', 
   return 'with a round'
 }
 
+/** Before Kafka 3.3.2, a static member would inherit its predecessor's session of five minutes (KAFKA-14009). */
+async function changeSessionTimeout(group: GroupDriver): Promise<void> {
+  await group.add('stays')
+  const first = await group.addWith('first', withInstanceId('static'))
+  await working(group)
+  await first.kill()
+  const second = await group.addWith('second', { ...withInstanceId('static'), consumer: { sessionTimeout: 10_000 } })
+  await working(group)
+  await second.kill()
+  await working(group)
+}
+
 export async function transactions(group: GroupDriver, topic: string): Promise<void> {
   const producer = clientOf(group.kafka).producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
   /**
@@ -139,5 +151,6 @@ export const scenarios = {
   'changeover and back': changeOverAndBack,
   'plain assigner and back': plainAssignerAndBack,
   'static members': (group: GroupDriver) => restartStaticMember(group),
+  'new session timeout': changeSessionTimeout,
   transactions,
 }

@@ -13,6 +13,7 @@ import {
   type PartitionList,
   type SubscriptionExtension,
   stockName,
+  type Timeouts,
 } from '../protocol'
 import { checkSubscription } from './units'
 
@@ -55,6 +56,8 @@ type SubscriptionOptions = Pick<AssignorOptions, 'rackId' | 'coPartitioned'>
 
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
 export class Subscription {
+  /** Set for a static member whose successor could inherit its timeouts. */
+  timeouts: Timeouts | undefined
   #options: SubscriptionOptions = {}
   /** For each topic of `coPartitioned`, the first topic of its list. */
   #firstTopics = new Map<string, string>()
@@ -152,7 +155,7 @@ export class Subscription {
     const subscribed = new Set(topics)
     const coPartitioned = this.coPartitioned.filter(list => list.every(topic => subscribed.has(topic)))
     const revoked = name === cooperativeName ? this.revoked : []
-    const hasExtension = handOver || coPartitioned.length + revoked.length > 0
+    const hasExtension = handOver || this.timeouts || coPartitioned.length + revoked.length > 0
     const extension = hasExtension ? { ...(handOver ?? noHandOver), coPartitioned, revoked } : null
     // Report the held partitions, except those that no longer exist. A partition that was never in this member's
     // metadata is reported too: the leader assigned it from newer metadata, and would otherwise move it.
@@ -170,7 +173,7 @@ export class Subscription {
       ownedPartitions: this.subscribed(listOf(claimed)),
       generationId: isStaticStart ? null : generationId,
       rackId: this.#options.rackId ?? null,
-      userData: extension ? extendUserData(standard, extension) : withoutExtension,
+      userData: extension ? extendUserData(standard, extension, this.timeouts) : withoutExtension,
     })
     return { name, metadata: toBuffer(metadata) }
   }

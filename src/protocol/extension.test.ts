@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { decodeAssignment, encodeAssignment } from './assignment'
 import { claimsOf } from './claims'
-import { extendUserData } from './extension'
+import { extendUserData, timeoutsIn } from './extension'
 import { decodeSubscription, encodeSubscription } from './subscription'
 import { strictAssignment, strictSubscription } from './testing/strict'
 import { assignmentBytes, bytesOf, stickyUserDataBytes } from './testing/write'
@@ -35,6 +35,14 @@ test('the extension of a subscription follows the standard userData, in the docu
   expect(read(userData)).toEqual({ owned, released: [], generation: 7, problem: null, ...extension })
   const sticky = extendUserData(encodeStickyUserData(owned, 7), extension)
   expect(read(sticky, 'sticky')).toMatchObject({ released: owned, ...extension })
+})
+
+test("a static member's timeouts come last, and are no part of its claims", () => {
+  const timeouts = { sessionTimeout: 30_000, rebalanceTimeout: 60_000 }
+  const bytes = extendUserData(encodeCooperativeUserData(7), extension, timeouts)
+  expect(bytes.subarray(-16)).toEqual(bytesOf('00007530 0000ea60 00000053 4b4a5341'))
+  expect([timeoutsIn(bytes), timeoutsIn(userData), timeoutsIn(null)]).toEqual([timeouts, undefined, undefined])
+  expect(read(bytes)).toEqual(read(userData))
 })
 
 test('fields that a later version appends are ignored', () => {

@@ -3,7 +3,7 @@
 // only append fields.
 
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
-import type { NameTable } from './names'
+import { NameTable } from './names'
 import { Reader } from './reader'
 import type { PartitionList, Problem } from './types'
 import { Writer } from './writer'
@@ -31,6 +31,12 @@ export interface SubscriptionExtension {
   readonly revoked: readonly PartitionList[]
 }
 
+/** The timeouts in ms that the coordinator applies to a static member. Only that member's successor reads them. */
+export interface Timeouts {
+  readonly sessionTimeout: number
+  readonly rebalanceTimeout: number
+}
+
 /** What the leader tells a member in addition to its assigned partitions. */
 export interface AssignmentExtension {
   /** The assigned partitions that were just added to their topic. The member reads them from their first record. */
@@ -56,10 +62,14 @@ export const noAssignmentExtension: AssignmentExtension = {
  * Appends the extension to the `standard` userData of a subscription. The extension's length and the marker come last,
  * so that a reader can find the extension from the end. Other clients read the standard bytes and ignore the rest.
  */
-export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array {
+export function extendUserData(
+  standard: Uint8Array,
+  extension: SubscriptionExtension,
+  timeouts?: Timeouts,
+): Uint8Array {
   const writer = new Writer()
   writer.int16(extensionVersion)
-  writer.int16(flagsOf(extension.waiting, extension.leaving, extension.warmsUp))
+  writer.int16(flagsOf(extension.waiting, extension.leaving, extension.warmsUp, timeouts !== undefined))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
   writer.topicPartitions(canonicalPartitions(extension.warming))
@@ -67,6 +77,7 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
   for (const topics of extension.coPartitioned) writer.strings(canonicalTopics(topics))
   writer.int32(extension.waitingSince ?? -1)
   writer.topicPartitions(canonicalPartitions(extension.revoked))
+  if (timeouts) for (const ms of [timeouts.sessionTimeout, timeouts.rebalanceTimeout]) writer.int32(ms)
   writer.int32(writer.written.length)
   writer.int32(marker)
   return Uint8Array.from([...standard, ...writer.written])
@@ -75,6 +86,7 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
 interface SplitUserData {
   readonly standard: Uint8Array | null
   readonly extension: SubscriptionExtension | null
+  readonly timeouts?: Timeouts | undefined
   readonly problem: Problem | null
 }
 
@@ -100,11 +112,17 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     waitingSince: reader.generation('extension.waitingSince'),
     revoked: reader.topicPartitions('extension.revoked'),
   }
+  const readMs = () => reader.int32('extension.timeouts')
+  const timeouts = flags & 8 ? { sessionTimeout: readMs(), rebalanceTimeout: readMs() } : undefined
   const listed = extension.coPartitioned.flat()
   if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
   const { problem } = reader
-  return { standard: userData.subarray(0, end - length), extension: problem ? null : extension, problem }
+  const standard = userData.subarray(0, end - length)
+  return problem ? { standard, extension: null, problem } : { standard, extension, timeouts, problem }
 }
+
+export const timeoutsIn = (userData: Uint8Array | null): Timeouts | undefined =>
+  splitUserData(userData, new NameTable()).timeouts
 
 /**
  * Encodes an assignment's userData. Returns null if the extension has nothing to report, because Kafka can convert a

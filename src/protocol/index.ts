@@ -6,6 +6,8 @@ export {
   extendUserData,
   noAssignmentExtension,
   type SubscriptionExtension,
+  type Timeouts,
+  timeoutsIn,
 } from './extension'
 export { NameTable } from './names'
 export { cooperativeName, stockName } from './protocol-names'

@@ -24,6 +24,7 @@ import type { MemberListener, PartitionConsumer } from './member-interfaces'
 import type { Membership } from './membership'
 import { commitTimeoutMs, Ownership, secondRound } from './ownership'
 import { Rounds } from './rounds'
+import { secureTimeouts } from './static-timeouts'
 import { TopicWatch } from './topic-watch'
 import { Waits } from './waits'
 
@@ -127,6 +128,7 @@ export class Member {
         await this.consumeUntilRejoin()
         await this.releaseBeforeJoin()
         if (!coordinator.memberId && !coordinator.instanceId) await this.getIdAndReplaceTheDead()
+        else if (!coordinator.memberId) await this.waits.forRequest(() => secureTimeouts(this.group, membership.config))
         const gained = await this.joinAndSync()
         this.deadMembers.saveStateFile()
         await this.releaseRevoked()

@@ -20,6 +20,8 @@ export const maxIdleMs = 60_000
 const sharedMs = 5000
 /** JoinGroup's API key, and the version from which a broker issues member ids (KIP-394). */
 const joinGroup = { apiKey: 11, issuesIdsSince: 4 }
+/** Fetch version 15 came with Kafka 3.5. No version reveals the earlier releases that have the fix of KAFKA-14009. */
+const sinceKafka35 = { apiKey: 1, apiVersion: 15 }
 
 /** The connection for which a socket sends a request. */
 export interface Sender {
@@ -248,6 +250,7 @@ export class Socket {
     this.usedAt = now()
     this.ownersBroker = withOptions(broker, this.owner.options)
     broker.issuesMemberIds = (broker.versions?.[joinGroup.apiKey]?.maxVersion ?? 0) >= joinGroup.issuesIdsSince
+    broker.updatesTimeouts = (broker.versions?.[sinceKafka35.apiKey]?.maxVersion ?? 0) >= sinceKafka35.apiVersion
     broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
     broker.offsetFetch = withStableOffsets(broker)
     return broker

@@ -58,6 +58,8 @@ export abstract class Membership {
   observer?: Observer
   /** False for a coordinator that admits a new member at once, without MEMBER_ID_REQUIRED, as before Kafka 2.2. */
   issuesIds = true
+  /** False for a coordinator that keeps the timeouts of a member's first JoinGroup, as before Kafka 3.3.2. */
+  updatesTimeouts = true
   /** The members of this generation that have not sent a SyncGroup yet. */
   pendingSync = new Set<string>()
   /** The time limit of the current `phase`, and one for each member id. */
@@ -100,8 +102,9 @@ export abstract class Membership {
       return reply(joinError(errors.memberIdRequired, id))
     }
     const terms = { id, sessionTimeout, rebalanceTimeout, protocols }
+    const newTerms = this.updatesTimeouts ? terms : { id, protocols }
     const predecessor = memberId || !instanceId ? undefined : this.all.find(m => m.instanceId === instanceId)
-    if (predecessor) return this.succeed(predecessor, { ...predecessor, ...terms, isNew: false }, reply)
+    if (predecessor) return this.succeed(predecessor, { ...predecessor, ...newTerms, isNew: false }, reply)
     if (!memberId || this.issuedIds.delete(id)) {
       this.arrivals++
       this.enter({ ...terms, instanceId, isNew: true, assignment: noBytes }, firstJoinLimitMs)
@@ -113,7 +116,7 @@ export abstract class Membership {
     // A repeated JoinGroup gets the previous response again, except that a stable group's leader asks to rebalance.
     const mayRepeat = this.state === 'completing' || (this.state === 'stable' && id !== this.leader)
     if (mayRepeat && isDeepStrictEqual(member.protocols, protocols)) return reply(this.generationFor(id))
-    Object.assign(member, terms)
+    Object.assign(member, newTerms)
     this.joins.set(id, reply)
     this.changed(`${id} joins again`)
   }
@@ -147,7 +150,9 @@ export abstract class Membership {
     return this.state === 'preparing' ? errors.rebalanceInProgress : 0
   }
 
-  leave(ids: MemberIds, sender = '') {
+  /** Without a member id, it removes the static member that has the instance id. */
+  leave({ memberId, instanceId = null }: MemberIds, sender = '') {
+    const ids = { memberId: memberId || (this.all.find(m => instanceId && m.instanceId === instanceId)?.id ?? ''), instanceId }
     const isIssued = this.issuedIds.has(ids.memberId)
     const error = isIssued ? 0 : identityError(this.all, ids)
     this.observer?.leaveRequested?.(ids.memberId, sender, !error)
