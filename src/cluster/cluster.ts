@@ -205,7 +205,8 @@ export class Cluster extends KnownTopics {
     try {
       const delayMs = await this.sendToAny(broker => broker.metadata(topics)).then(
         response => {
-          this.refreshesInARow = now() - this.refreshedAt < sameFailureMs ? this.refreshesInARow + 1 : 1
+          const isSameFailure = now() - this.refreshedAt < sameFailureMs && !this.showsElection(response)
+          this.refreshesInARow = isSameFailure ? this.refreshesInARow + 1 : 1
           this.refreshedAt = now()
           this.backoff.succeeded()
           this.update(response, topics.length === subscribed.length)
@@ -221,6 +222,16 @@ export class Cluster extends KnownTopics {
     }
     this.isRefreshing = false
     this.listener?.refreshed()
+  }
+
+  /** Whether a partition has a newer leader epoch than is known. That explains the failure, so the next is a new one. */
+  private showsElection({ topicMetadata }: MetadataResponse): boolean {
+    return topicMetadata.some(({ topic, partitionMetadata }) => {
+      const known = this.partitions(topic)
+      return partitionMetadata.some(
+        ({ partitionId, leaderEpoch = -1 }) => leaderEpoch > (known[partitionId]?.leaderEpoch ?? leaderEpoch),
+      )
+    })
   }
 
   update({ brokers, topicMetadata }: MetadataResponse, hasAllTopics = true): void {

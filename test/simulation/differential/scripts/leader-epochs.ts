@@ -32,7 +32,7 @@ const elections =
       }
     end()
     await sim.until(() => sim.unhandled === 0)
-    sim.check('waitMs', Math.round(sim.longestWait()), below(3000))
+    sim.check('waitMs', Math.round(sim.longestWait()), below(1000))
     sim.check('meanWaitMs', Math.round(sum(sim.handled.map(({ waitMs }) => waitMs!)) / sim.sent), below(500))
     sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
   }
