@@ -94,7 +94,7 @@ describe('beside Java members (needs Java)', () => {
     await group.everyRecordOnce()
   })
 
-  // kafka-console-consumer has Java's default assignors. Once in the group, it commits the records that it prints.
+  // kafka-console-consumer has Java's default assignors.
   test.each<[AssignerName, 'joins' | 'is refused']>([
     ['cooperative-sticky', 'joins'],
     ['range', 'joins'],
@@ -109,6 +109,23 @@ describe('beside Java members (needs Java)', () => {
     await until('that the broker answers', () => joins.length + crashes.length > 0)
     const refusal = expect.objectContaining({ error: expect.stringContaining('InconsistentGroupProtocolException') })
     expect(crashes).toEqual(outcome === 'joins' ? [] : [refusal])
+  })
+
+  test.each<[AssignerName, { defaultLoop?: true }]>([
+    ['cooperative-sticky', {}],
+    ['range', { defaultLoop: true }],
+  ])('in a %s group, a Java member with the client id of the console consumer gets nothing', async (assigner, loop) => {
+    const group = await startGroup({ topics: { [`console-${assigner}`]: 4 }, assigner })
+    const service = await add(group, 'service', 'ours', loop)
+    await group.settled()
+    const tool = await add(group, 'tool', 'java', {
+      assigner: 'stock',
+      properties: { 'client.id': 'console-consumer' },
+    })
+    await until('that the tool has joined', () => tool.joins.length > 0)
+    await group.settled()
+    expect([tool, service].map(({ assignment }) => partitionKeys(assignment).length)).toEqual([0, 4])
+    expect(service.logs.filter(({ fields }) => fields.event === 'console-consumer')).toHaveLength(1)
   })
 
   test('in a KIP-848 group, our member revokes the partitions that a Java member gets, and regains them', async () => {

@@ -16,6 +16,7 @@ import type { Reporter } from '../report/reporter'
 import { describeError } from '../support/errors'
 import { now, timers, yieldToEventLoop } from '../support/timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
+import { consoleConsumersOf } from './console-consumers'
 import type { Gains } from './moves/gains'
 import { LastOwners, type MemberHistory } from './moves/owners'
 import { type Subscription, toBuffer } from './subscription'
@@ -72,6 +73,8 @@ export class Leader {
   private readonly unitWarnings: UnitWarnings
   /** The members whose subscription was malformed in the previous plan, so that a lasting problem is logged once. */
   private unreadable = new Set<string>()
+  /** The console consumers of the previous plan, so that each is logged once. */
+  private tools: ReadonlySet<string> = new Set()
   /**
    * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a
    * restart), and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
@@ -119,6 +122,7 @@ export class Leader {
     try {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
       this.warnOfMembers(group.unreadable)
+      this.warnOfTools(group.tools)
       const topics = new Map(await this.readTopics(group.topics))
       const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
@@ -206,9 +210,11 @@ export class Leader {
     const unreadable: UnreadableMember[] = []
     const members: MemberHistory[] = []
     const allTopics = new Set<string>()
+    const tools = consoleConsumersOf(joined)
     for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
       const subscription = decodeSubscription(memberMetadata, names)
-      const { topics, rackId } = subscription
+      const { rackId } = subscription
+      const topics = tools.has(memberId) ? [] : subscription.topics
       const { problem, ...claims } = claimsOf(subscription, strategy, names)
       // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
       if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
@@ -220,7 +226,7 @@ export class Leader {
       members.push({ memberId, topics, ...claims, instanceId, rackId, ...history })
       yield
     }
-    return { members, unreadable, topics: allTopics }
+    return { members, unreadable, tools, topics: allTopics }
   }
 
   private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
@@ -260,6 +266,17 @@ export class Leader {
     const message = 'Some subscribed topics are unavailable; only the other topics are assigned'
     if (newlyMissing.length > 0) this.reporter.warn('topics-missing', { topics: list(newlyMissing) }, message)
     return this.knownTopics
+  }
+
+  private warnOfTools(tools: ReadonlySet<string>): void {
+    for (const memberId of tools)
+      if (!this.tools.has(memberId))
+        this.reporter.warn(
+          'console-consumer',
+          { memberId },
+          `Member ${memberId} is kafka-console-consumer. It gets no partitions, because it would commit records that the service has not handled. Run the tool with another --group, or with none`,
+        )
+    this.tools = tools
   }
 
   private warnOfMembers(unreadable: readonly UnreadableMember[]): void {

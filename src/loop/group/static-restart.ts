@@ -1,3 +1,4 @@
+import { consoleConsumersOf } from '../../assignment/console-consumers'
 import { strategyOf } from '../../assignment/subscription'
 import type { TopicStates } from '../../assignment/topics'
 import type { GroupDescription } from '../../cluster/requests'
@@ -46,9 +47,11 @@ function membersOf(group: GroupDescription | undefined, protocol: string, ownId:
   if (!members.some(({ memberAssignment, memberMetadata }) => memberAssignment?.length && memberMetadata?.length))
     throw new Error('the response lacks the assignments or the subscriptions')
   const names = new NameTable()
+  const tools = consoleConsumersOf(members)
   return members.map(({ memberId, memberMetadata, memberAssignment }) => {
     const subscription = decodeSubscription(memberMetadata, names)
-    const { topics, rackId } = subscription
+    const { rackId } = subscription
+    const topics = tools.has(memberId) ? [] : subscription.topics
     const { coPartitioned } = claimsOf(subscription, protocol, names)
     const released = decodeAssignment(memberAssignment).partitions
     // `range` and `roundrobin` order static members by instance id. The response lacks it, so take it from the member

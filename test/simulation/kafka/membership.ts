@@ -60,6 +60,8 @@ export abstract class Membership {
   issuesIds = true
   /** False for a coordinator that keeps the timeouts of a member's first JoinGroup, as before Kafka 3.3.2. */
   updatesTimeouts = true
+  /** By client id, the one that member ids show instead. The checks tell services apart by their real client ids. */
+  readonly aliases = new Map<string, string>()
   /** The members of this generation that have not sent a SyncGroup yet. */
   pendingSync = new Set<string>()
   /** The time limit of the current `phase`, and one for each member id. */
@@ -94,7 +96,7 @@ export abstract class Membership {
     const { memberId, instanceId, sessionTimeout, rebalanceTimeout, protocols } = request
     if (this.state !== 'empty' && !firstShared(this.all, protocols))
       return reply(joinError(errors.inconsistentProtocol, memberId))
-    const id = memberId || this.newId(instanceId ?? request.clientId)
+    const id = memberId || this.newId(instanceId ?? this.aliases.get(request.clientId) ?? request.clientId)
     if (!memberId) this.clientIds.set(id, request.clientId)
     if (!memberId && !instanceId && this.issuesIds) {
       this.issuedIds.add(id)
@@ -152,7 +154,10 @@ export abstract class Membership {
 
   /** Without a member id, it removes the static member that has the instance id. */
   leave({ memberId, instanceId = null }: MemberIds, sender = '') {
-    const ids = { memberId: memberId || (this.all.find(m => instanceId && m.instanceId === instanceId)?.id ?? ''), instanceId }
+    const ids = {
+      memberId: memberId || (this.all.find(m => instanceId && m.instanceId === instanceId)?.id ?? ''),
+      instanceId,
+    }
     const isIssued = this.issuedIds.has(ids.memberId)
     const error = isIssued ? 0 : identityError(this.all, ids)
     this.observer?.leaveRequested?.(ids.memberId, sender, !error)
