@@ -62,7 +62,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.lookups = new OffsetLookups(this.run, this.retries, this.starts, this.rewinds, validation)
     this.fetcher = new Fetcher(this.run, this.retries)
     this.hangs = new Hangs(this.run, group.assignedCalls)
-    this.obstacles = new Obstacles(this.run, this.retries)
+    this.obstacles = new Obstacles(this.run, this.retries, this.commits.limits)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries, this.rewinds)
   }
 

@@ -48,11 +48,13 @@ export class PartitionState {
    */
   resolvesInPart = false
   /**
-   * The sequence number of the partition's latest `Turn`, from 1. A free worker takes the partition with the lowest.
+   * The sequence number of the partition's latest `Turn`, from 1. `WaitingPartitions` prefers the lowest.
    * Before its first turn, the partition has a random number below 1, as kafkajs shuffles the partitions of a Fetch.
    * With a fixed order, a consumer that leaves after a few records would starve the same partitions each time.
    */
   lastTurn = -Math.random()
+  /** When the partition's latest `Turn` ended, by `now()`. */
+  turnEndedAt = Number.NEGATIVE_INFINITY
   /** Counts END_BATCH_PROCESS events, so `FetchEvents` can tell if a batch has ended since the last FETCH_START. */
   batchesEnded = 0
 

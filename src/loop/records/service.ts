@@ -18,7 +18,7 @@ export interface Service {
   readonly eachBatch: ((payload: object) => unknown) | undefined
   readonly events: RecordEvents
   fromBeginning(topic: string): boolean
-  isPaused(partition: Partition): boolean
+  isPaused(partition: Pick<Partition, 'topic' | 'id'>): boolean
   /** Pauses the partition, and returns a function that resumes it. */
   pause(partition: Partition): () => void
   /** Returns and forgets any offset that a producer of the same `Kafka` instance committed with `sendOffsets()`. */

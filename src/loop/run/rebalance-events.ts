@@ -1,10 +1,10 @@
 import { isUnknownMember } from '../../cluster/failures'
 import type { InBackground } from '../../support/background'
-import { timers, within } from '../../support/timing'
+import { now, timers, within } from '../../support/timing'
 import type { Membership } from '../group/membership'
 import type { Partition, Partitions } from '../group/partitions'
 import type { Rewinds } from '../records/positions/rewinds'
-import type { Starts } from '../records/positions/starts'
+import { chooseStartMs, type Starts } from '../records/positions/starts'
 import type { RunState } from '../records/state'
 import type { Events } from './events'
 
@@ -17,6 +17,8 @@ import type { Events } from './events'
  *   partition stays listed until its handler has returned.
  * - The next owner of a partition starts at the offset that a REBALANCING listener commits. So REBALANCING is emitted
  *   after the handler of a revoked partition has returned, and before the partition is released.
+ * - A GROUP_JOIN listener that pauses, looks up offsets, seeks and resumes is done before it is called again. kafkajs
+ *   does not reveal a listener's promise, so the events wait until what the last listeners have paused is resumed.
  */
 export class RebalanceEvents {
   /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
@@ -30,6 +32,9 @@ export class RebalanceEvents {
   private told = { partitions: new Set<Partition>(), memberId: '', isLeader: false }
   /** Pending while the events wait for running handlers to return, or the handlers wait for the events' listeners. */
   private emitting: Promise<void> | undefined
+  /** What the listeners of the last GROUP_JOIN have paused before their first `await`, and how long that is awaited. */
+  private pauses = { partitions: [] as Pick<Partition, 'topic' | 'id'>[], until: 0 }
+  private isInGroupJoin = false
 
   constructor(
     private readonly events: Events,
@@ -63,14 +68,38 @@ export class RebalanceEvents {
     this.update()
   }
 
+  /** Called after each `pause()`. Without `partitions`, the whole topic is paused. */
+  paused(topics: readonly { topic: string; partitions?: readonly number[] | undefined }[]): void {
+    if (!this.isInGroupJoin) return
+    for (const { topic, partitions } of topics) {
+      const ids = partitions ?? [...this.told.partitions].filter(each => each.topic === topic).map(({ id }) => id)
+      // Partition -1 stands for a whole topic of which the member has no partition yet.
+      for (const id of partitions || ids.length > 0 ? ids : [-1]) this.pauses.partitions.push({ topic, id })
+    }
+  }
+
+  /** Called after each `resume()`. A later pause of the same partitions is not the listener's. */
+  resumed(): void {
+    const { pauses, records } = this
+    if (pauses.partitions.length === 0) return
+    pauses.partitions = now() < pauses.until ? pauses.partitions.filter(each => records.service.isPaused(each)) : []
+    this.membership.changed.notify()
+  }
+
   /** Resolves when revoked partitions may be released. Until then, a REBALANCING listener can commit their offsets. */
   async releasing(): Promise<void> {
     const { events, records, membership } = this
     if (!records.isRunning) return
     this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
-    if (this.emitting && events.hasListeners('rebalancing'))
-      await within(this.emitting, membership.options.drainTimeoutMs)
+    if (!this.emitting || !events.hasListeners('rebalancing')) return
+    await within(this.emitting, membership.options.drainTimeoutMs)
+    // The event may wait for the handler of another partition. A move before it would repeat the uncommitted records.
+    const isInTime = () =>
+      !this.emitting ||
+      !records.isRunning ||
+      ![...records.partitions.values()].some(state => state.partition.phase === 'draining' && state.hasUncommitted)
+    await membership.changed.until(isInTime, now() + membership.config.sessionTimeout)
   }
 
   private update(): void {
@@ -80,6 +109,9 @@ export class RebalanceEvents {
   private async emitWhileDue(): Promise<void> {
     const { events, rewinds, membership } = this
     do {
+      // Handlers go on during this wait. If only REBALANCING is due, the group's round would wait too.
+      if (this.awaitsListener && !this.awaitsRound)
+        await membership.changed.until(() => !this.awaitsListener || this.awaitsRound, this.pauses.until)
       const mayDiscard =
         !membership.options.serviceKeepsUncommittedRecords &&
         (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
@@ -88,6 +120,7 @@ export class RebalanceEvents {
     } while (this.isDue)
     rewinds.announced(this.told.partitions)
     this.emitting = undefined
+    membership.changed.notify()
   }
 
   private async emit(): Promise<void> {
@@ -97,7 +130,7 @@ export class RebalanceEvents {
     // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished,
     // and no I/O callback has had a chance to resume a handler between the two events.
     await new Promise(resolve => timers.nextTick(resolve))
-    if (!this.awaitsRound) this.emitGroupJoin()
+    if (!this.awaitsRound && !this.awaitsListener) this.emitGroupJoin()
   }
 
   private emitGroupJoin(): void {
@@ -106,7 +139,14 @@ export class RebalanceEvents {
     this.isRebalancing = false
     this.told = { partitions: new Set(inUse), memberId: round.memberId, isLeader: round.leaderId === round.memberId }
     this.starts.listed(inUse)
+    this.pauses = { partitions: [], until: now() + chooseStartMs }
+    this.isInGroupJoin = true
     this.events.groupJoin(round, inUse)
+    this.isInGroupJoin = false
+  }
+
+  private get awaitsListener(): boolean {
+    return this.records.isRunning && this.pauses.partitions.length > 0 && now() < this.pauses.until
   }
 
   private get isDue(): boolean {

@@ -135,6 +135,8 @@ export class Run {
         for (const { topic, partitions } of topics)
           records.pauseChanged(topic, consumerGroup.subscriptionState.isPaused(topic, -1) ? undefined : partitions)
         stock(topics)
+        if (name === 'pause') this.rebalanceEvents.paused(topics)
+        else this.rebalanceEvents.resumed()
       }
     }
   }

@@ -60,6 +60,8 @@ export class CommitQueue {
    * wait for auto commits (`Commits.waitBriefly`), so that a slow coordinator does not hold up consumption.
    */
   isStalled = false
+  /** When the coordinator last accepted all offsets of a request, by `now()`; at first, when the run began. */
+  acceptedAt = now()
   /** Null if a request has been accepted in full since the last rejection; undefined before either has happened. */
   lastRejection: CommitRejection | null | undefined
   /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */
@@ -85,6 +87,10 @@ export class CommitQueue {
 
   get isIdle(): boolean {
     return this.inFlight.size === 0
+  }
+
+  get isEmpty(): boolean {
+    return this.isIdle && this.queued.size === 0
   }
 
   get oldestFailure(): CommitFailure | undefined {
@@ -152,6 +158,7 @@ export class CommitQueue {
     const accepted = commits.filter((_, i) => !errors[i])
     this.isStalled = accepted.length < commits.length
     if (!this.isStalled) {
+      this.acceptedAt = now()
       this.failingSince = undefined
       this.lastRejection = null
     }

@@ -5,6 +5,7 @@ import { describeError } from '../../../support/errors'
 import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
+import { CommitLimits } from './commit-limits'
 import { type CommitFailure, CommitQueue, type CommitRejection, offsetOf } from './commit-queue'
 import { type CommittedOffset, noOffset } from './committed-offset'
 
@@ -13,6 +14,7 @@ export const maxWaitMs = 500
 
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
+  readonly limits: CommitLimits
   private readonly queue: CommitQueue
   /**
    * The partitions whose position has changed since their last commit was queued. An auto commit checks only these.
@@ -27,6 +29,7 @@ export class Commits {
 
   constructor(private readonly run: RunState) {
     this.queue = new CommitQueue(run)
+    this.limits = new CommitLimits(run, this.queue, state => this.committedOffset(state))
   }
 
   /** Marks the records before `position` as handled, so that the next auto commit includes them. */
@@ -38,6 +41,7 @@ export class Commits {
   private markDirty(state: PartitionState): void {
     // A handler may return after its partition was lost. `drop()` has been called by then, and is not called again.
     if (state.partition.phase === 'gone') return
+    this.limits.recount(state)
     const isCounted = this.run.service.autoCommitThreshold != null && state.cursor.hasValidPosition
     const count = isCounted ? Number(state.cursor.knownPosition - this.sentOffset(state)) : 0
     const before = this.dirty.get(state)
@@ -178,7 +182,8 @@ export class Commits {
 
   /**
    * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. It does not wait
-   * for retries: the coordinator refuses commits during a rebalance, and consumption must go on meanwhile.
+   * for retries: the coordinator refuses commits during a rebalance, and consumption goes on meanwhile, as far as
+   * `limits` allow.
    */
   async waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted'): Promise<void> {
     const { queue } = this
@@ -216,6 +221,7 @@ export class Commits {
   drop(state: PartitionState): void {
     this.markClean(state)
     this.maybeUncommitted.delete(state)
+    this.limits.recount(state)
     this.queue.drop(state.name)
   }
 

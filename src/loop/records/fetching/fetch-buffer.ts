@@ -1,5 +1,6 @@
 import type { FetchedPartition } from '../../../cluster/requests'
 import type { Batch } from '../../../kafkajs/batch'
+import { now } from '../../../support/timing'
 import type { Partition } from '../../group/partitions'
 import type { BatchSummary, Service } from '../service'
 
@@ -7,12 +8,14 @@ import type { BatchSummary, Service } from '../service'
 interface Chunk {
   readonly fetchOffset: bigint
   readonly fetched: FetchedPartition
+  readonly fetchedAt: number
   decoded?: Promise<Batch>
 }
 
 /** A decoded batch that has been taken from the buffer, and whose records are not all handled yet. */
 export interface OpenBatch {
   readonly batch: Batch
+  readonly chunks: readonly Chunk[]
   /** The size and offsets of the part of the batch that is not handled yet. */
   rest: BatchSummary
   /** Where the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
@@ -64,8 +67,14 @@ export class FetchBuffer {
     return this.open?.startOffset ?? this.waiting[0]?.fetchOffset ?? this.fetchOffset
   }
 
+  /** When the record at `startOffset` was fetched, by `now()`. The buffer must not be empty. */
+  get fetchedAt(): number {
+    const { open } = this
+    return (open?.chunks.findLast(({ fetchOffset }) => fetchOffset <= open.startOffset) ?? this.waiting[0]!).fetchedAt
+  }
+
   add(fetched: FetchedPartition): void {
-    this.waiting.push({ fetchOffset: this.fetchOffset, fetched })
+    this.waiting.push({ fetchOffset: this.fetchOffset, fetched, fetchedAt: now() })
     this.waitingBytes += fetched.records.length
     // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then
     // advances by one, because a Fetch at the same offset would return that batch again, for ever.
@@ -105,7 +114,7 @@ export class FetchBuffer {
       nextOffset,
       highWatermark: chunks.at(-1)!.fetched.highWatermark,
     }
-    this.open = { batch, rest, startOffset }
+    this.open = { batch, chunks, rest, startOffset }
     return this.open
   }
 

@@ -1,5 +1,5 @@
 import type { Offsets } from '../../../cluster/requests'
-import { now, yieldToEventLoop } from '../../../support/timing'
+import { now, timers, yieldToEventLoop } from '../../../support/timing'
 import { catchUpMs } from '../../group/membership'
 import { offsetOf } from '../commits/commit-queue'
 import type { Commits } from '../commits/commits'
@@ -43,6 +43,8 @@ export class HandlerTurn implements Turn {
   private hasResolved = false
   private revokedAt: number | undefined
   private yieldedAt = this.progressAt
+  /** True if the event loop has run since `yieldedAt`, because the handler awaits I/O. It then needs no yield. */
+  private hasLoopRun = false
   /**
    * The value of `progressAt` when `membership.mayConsume` was last found true. That getter reads two clocks, so it is
    * called again only when `progressAt` has changed, which is at most once per ms.
@@ -60,6 +62,7 @@ export class HandlerTurn implements Turn {
     const { state, run } = this
     if (this.checkedAt !== this.progressAt && !run.membership.mayConsume) return false
     this.checkedAt = this.progressAt
+    if (!this.commits.limits.allowRecordsOrWake()) return false
     return run.isWantedOrWake(state) && !state.awaitsEvents && !state.cursor.lookup && !this.seeks.has(state)
   }
 
@@ -234,7 +237,10 @@ export class HandlerTurn implements Turn {
 
   private async yield(): Promise<void> {
     const { membership } = this.run
-    await (membership.isHeartbeatLate ? membership.catchUpHeartbeat() : yieldToEventLoop())
+    if (membership.isHeartbeatLate) await membership.catchUpHeartbeat()
+    else if (!this.hasLoopRun) await yieldToEventLoop()
+    this.hasLoopRun = false
+    timers.setImmediate(() => (this.hasLoopRun = true))
     this.yieldedAt = now()
     this.checkedAt = -1
   }

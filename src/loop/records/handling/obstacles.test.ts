@@ -32,7 +32,9 @@ test.each<[Change[], unknown]>([
   fake.a.cursor.recordsFetched(records(0, 1))
   fake.occupy(fake.a, now() - 5)
   for (const change of changes) change(fake)
-  expect(new Obstacles(fake.run, fake.retries).obstacleOf(new Partition('t', 0))).toEqual(obstacle)
+  expect(new Obstacles(fake.run, fake.retries, { areReached: false }).obstacleOf(new Partition('t', 0))).toEqual(
+    obstacle,
+  )
 })
 
 test.each<[string | undefined, Change[]]>([
@@ -61,8 +63,15 @@ test.each<[string | undefined, Change[]]>([
   const fake = fakeRun()
   fake.a.cursor.backlogSeen(false)
   for (const change of changes) change(fake)
-  const obstacle = new Obstacles(fake.run, fake.retries).obstacleOf(fake.a.partition)
+  const obstacle = new Obstacles(fake.run, fake.retries, { areReached: false }).obstacleOf(fake.a.partition)
   expect(obstacle ? `${obstacle.reason}: ${obstacle.error}` : undefined).toEqual(
     reason && expect.stringContaining(reason),
   )
+})
+
+test('a partition that the limits of auto commits hold back says so', () => {
+  const fake = fakeRun()
+  withBacklog(fake)
+  const obstacle = new Obstacles(fake.run, fake.retries, { areReached: true }).obstacleOf(fake.a.partition)
+  expect(obstacle?.reason).toContain('autoCommitThreshold')
 })

@@ -1,5 +1,6 @@
 import { isUnstable, quotaExceeded } from '../../../cluster/failures'
 import type { Partition } from '../../group/partitions'
+import type { CommitLimits } from '../commits/commit-limits'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
@@ -34,6 +35,7 @@ export class Obstacles {
   constructor(
     private readonly run: RunState,
     private readonly retries: Retries,
+    private readonly limits: Pick<CommitLimits, 'areReached'>,
   ) {}
 
   /**
@@ -116,6 +118,8 @@ export class Obstacles {
       return { reason: `broker ${broker} throttles this client, which exceeds its quota` }
     if ((buffer.isEmpty && error) || lookup) return { reason: `it cannot be fetched from broker ${broker}`, error }
     if (buffer.isEmpty && !buffer.hasBacklog) return null
+    if (this.limits.areReached)
+      return { reason: 'it waits for a commit (see autoCommitThreshold and autoCommitInterval)' }
     return { reason: waitsForWorker, progress: this.lastProgressAt }
   }
 

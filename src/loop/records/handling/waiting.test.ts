@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals'
+import { now } from '../../../support/timing'
+import { pass, useFakeTimers } from '../../group/testing/fake-timers'
 import type { PartitionState } from '../partition-state'
-import { WaitingPartitions } from './waiting'
+import { standstillMs, WaitingPartitions } from './waiting'
 
 /** A partition with `bytes` in its buffer, of which `openBytes` are decoded. */
 const partition = (lastTurn: number, bytes: number, openBytes = 0, index = 0) =>
@@ -8,7 +10,7 @@ const partition = (lastTurn: number, bytes: number, openBytes = 0, index = 0) =>
 
 /** The order in which workers take these partitions, as their indexes in the list. `maxBytes` is 1200. */
 function order(states: PartitionState[]): number[] {
-  const waiting = new WaitingPartitions(1200)
+  const waiting = new WaitingPartitions(1200, false)
   for (const state of [...states, ...states]) waiting.set(state, states.length)
   return states.map(() => {
     const { next } = waiting
@@ -34,7 +36,7 @@ test('a buffer of at most a quarter of its share of maxBytes never waits for tha
 test('a partition can leave from any place in the queue, and takes its decoded bytes with it', () => {
   const states = [5, 2, 4, 1, 3].map(lastTurn => partition(lastTurn, 900, lastTurn === 4 ? 2000 : 1))
   const large = partition(0, 900)
-  const waiting = new WaitingPartitions(1200)
+  const waiting = new WaitingPartitions(1200, false)
   for (const state of [...states, large]) waiting.set(state, 6)
   expect(waiting.next).toBe(states[3])
   for (const state of [states[2]!, states[2]!, states[1]!]) waiting.delete(state)
@@ -48,7 +50,7 @@ test('a partition can leave from any place in the queue, and takes its decoded b
 
 test('a change in the buffer of a waiting partition counts', () => {
   const [first, second] = [partition(1, 10), partition(2, 1300, 1300)]
-  const waiting = new WaitingPartitions(1200)
+  const waiting = new WaitingPartitions(1200, false)
   const nextAfter = (state: PartitionState, change: object) => {
     Object.assign(state.buffer, change)
     waiting.set(state, 2)
@@ -58,4 +60,48 @@ test('a change in the buffer of a waiting partition counts', () => {
   expect(nextAfter(first, {})).toBe(first)
   expect(nextAfter(first, { bytes: 900 })).toBe(second)
   expect(nextAfter(second, { openBytes: 10 })).toBe(first)
+})
+
+/** One worker serves partitions that never run out of records. Returns each partition's share of a minute, in %. */
+async function shares(...buffers: { fetchedAt: number; hasBacklog: boolean; turnMs?: number }[]): Promise<number[]> {
+  useFakeTimers()
+  const waiting = new WaitingPartitions(1200, true)
+  const states = buffers.map((buffer, index) => {
+    const state = Object.assign(partition(0, 1, 0, index), { turnEndedAt: now() })
+    Object.assign(state.buffer, buffer)
+    waiting.set(state, buffers.length)
+    return state
+  })
+  const spentMs = states.map(() => 0)
+  for (let turn = 1, endsAt = now() + 60_000; now() < endsAt; turn++) {
+    const state = waiting.next!
+    const turnEnded = waiting.take(state)
+    const { turnMs = 100 } = buffers[state.index]!
+    state.lastTurn = turn
+    await pass(turnMs)
+    spentMs[state.index]! += turnMs
+    turnEnded()
+    waiting.set(state, buffers.length)
+  }
+  return spentMs.map(ms => Math.round(ms / 600))
+}
+
+const behind = (fetchedAt: number) => ({ fetchedAt, hasBacklog: true })
+const quiet = (turnMs: number) => ({ fetchedAt: 9, hasBacklog: false, turnMs })
+
+test('a newer backlog gets only one turn after each standstill', async () => {
+  expect(await shares(behind(2), behind(1))).toEqual([100 / (standstillMs / 100), 95])
+})
+
+test.each([10, 100, 1000])(
+  'partitions without a backlog overtake for half of the time, in turns of %d ms',
+  async ms => {
+    const [oldest, ...others] = await shares(behind(1), quiet(ms), quiet(ms))
+    expect([oldest, Math.abs(others[0]! - others[1]!) <= 2]).toEqual([50, true])
+  },
+)
+
+test.each([1, 2])('backlogs that are fetched at %d leave a quiet partition its half', async at => {
+  const [share] = await shares(quiet(100), behind(1), ...Array.from({ length: 50 }, () => behind(at)))
+  expect(share).toBe(50)
 })

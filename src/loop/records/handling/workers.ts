@@ -11,8 +11,8 @@ import { WaitingPartitions } from './waiting'
 
 /**
  * Calls the handlers for partitions that have buffered records. At most `partitionsConsumedConcurrently` handlers run
- * at once, and each of these slots is called a worker. A partition has one worker at most. A free worker takes the
- * partition that was served least recently.
+ * at once, and each of these slots is called a worker. A partition has one worker at most. `WaitingPartitions` decides
+ * which partition a free worker takes.
  */
 export class Workers {
   private readonly waiting: WaitingPartitions
@@ -27,12 +27,13 @@ export class Workers {
     private readonly retries: Retries,
     private readonly rewinds: Pick<Rewinds, 'interrupted'>,
   ) {
-    this.waiting = new WaitingPartitions(run.service.fetch.maxBytes)
+    this.waiting = new WaitingPartitions(run.service.fetch.maxBytes, Boolean(run.service.eachMessage))
   }
 
   /** Queues the partitions that have become ready, and gives work to the free workers. Returns the partitions taken. */
   update(changed: readonly PartitionState[]): PartitionState[] {
     const { run, waiting } = this
+    const { limits } = this.commits
     for (const state of changed) {
       // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered
       // records. Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
@@ -41,20 +42,20 @@ export class Workers {
       else waiting.delete(state)
     }
     const started: PartitionState[] = []
-    while (run.idleWorkers > 0 && waiting.next && run.membership.mayConsume) {
-      const state = waiting.next
-      waiting.delete(state)
+    while (run.idleWorkers > 0 && !waiting.isEmpty && run.membership.mayConsume && limits.allowRecordsOrWake()) {
+      const state = waiting.next!
+      const turnEnded = waiting.take(state)
       // The partition may have been paused or revoked while it waited.
       if (!this.isReadyOrWake(state)) continue
       started.push(state)
-      run.inBackground(() => this.work(state))
+      run.inBackground(() => this.work(state, turnEnded))
     }
     // Records that were handled in mid-batch wait for the commit of a later turn. If a worker stays idle, as after a
     // `pause()` between two turns, that turn may not come for a long time.
     if (run.service.autoCommit && run.idleWorkers > 0 && this.batchesSinceCommit > 0) this.autoCommit()
     // After a jump of the wall clock, the session may only seem to have expired (`Membership.hasLease`). Send a
     // heartbeat now to find out, so that the waiting partitions can go on.
-    if (run.idleWorkers > 0 && waiting.next && run.membership.isHeartbeatLate)
+    if (run.idleWorkers > 0 && !waiting.isEmpty && run.membership.isHeartbeatLate)
       run.inBackground(() => run.membership.catchUpHeartbeat())
     return started
   }
@@ -70,7 +71,7 @@ export class Workers {
   }
 
   /** Runs the handler on the partition's next batch, then starts the auto commit. */
-  private async work(state: PartitionState): Promise<void> {
+  private async work(state: PartitionState, turnEnded: () => void): Promise<void> {
     const { run, commits } = this
     const turn = new HandlerTurn(state, run, commits, this.seeks)
     state.lastTurn = ++this.turnsBegun
@@ -85,17 +86,20 @@ export class Workers {
       state.cursor.bufferOutdated()
       this.retries.failed(state, error)
     } finally {
+      turnEnded()
       run.turns.delete(state.name)
       run.membership.changed.notify()
     }
     this.seeks.update(state)
     if (run.service.autoCommit && this.isCommitDueOrWake(state)) {
+      // The partition's next batch normally waits until the coordinator accepts the commit. With a backlog it waits
+      // only until the request is sent, unless the service's threshold or interval is reached. That saves a round trip,
+      // and a sent commit is stored despite a crash.
+      const until = state.buffer.hasBacklog && !commits.isDueAfterRecount() ? 'sent' : 'accepted'
       this.autoCommit()
       state.awaitsCommit = true
-      // The partition's next batch normally waits until the coordinator accepts the commit. With a backlog it waits
-      // only until the request is sent. That saves a round trip, and a sent commit is stored despite a crash.
       run.inBackground(async () => {
-        await commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted')
+        await commits.waitBriefly(state, until)
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake(state)
       })
@@ -134,7 +138,7 @@ export class Workers {
       if (callsEachBatch) timers.setImmediate(() => this.run.inBackground(() => this.decodeAhead(state)))
       const handled = await (callsEachBatch
         ? turn.eachBatch(open)
-        : turn.eachMessage(open, () => this.waiting.next !== undefined))
+        : turn.eachMessage(open, () => !this.waiting.isEmpty))
       if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'returned')
       this.retries.endStreak(state)
       if (handled.size > 0) this.batchesSinceCommit += handled.size / open.batch.messages.length

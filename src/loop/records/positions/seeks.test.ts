@@ -28,7 +28,7 @@ test('a seek waits for the committed offset and the handler, then ends a back-of
 test.each<[number, boolean, boolean, LaterLookup | null, string[]]>([
   [0, false, true, null, ['0@0']],
   [-1, true, true, 'earliest', []],
-  [-2, false, true, 'latest', []],
+  [-2, false, true, 'earliest', []],
   [-1, false, false, 'zero', []],
   [-2, false, false, 'earliest', []],
 ])('a seek to %i with fromBeginning %p and autoCommit %p looks up %p', (offset, isFirst, autoCommit, lookup, sent) => {

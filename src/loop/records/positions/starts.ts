@@ -15,8 +15,8 @@ export const chooseStartMs = 5000
 /** How much longer a paused partition stays with its member, because the service may be looking its start up. */
 export const pausedStartMs = 25_000
 
-/** The offset with which a service seeks to Kafka's "latest". The only other negative one is -2, "earliest". */
-const seekToLatest = -1n
+/** The offset with which a service seeks to Kafka's "earliest". The only other negative one is -1, "latest". */
+const seekToEarliest = -2n
 
 /**
  * Decides at which offset reading starts. The first of these that applies is used:
@@ -105,16 +105,15 @@ export class Starts {
   // ---- At a seek
 
   /**
-   * Translates the offset of a seek into an offset or an offset reset. For -1 and -2, the result depends on
-   * `fromBeginning` and `autoCommit`, as in kafkajs. Services that have no stored offset seek to -1, so always treating
-   * -1 as "latest" could skip records.
+   * Translates the offset of a seek into an offset or an offset reset. -2 always leads to the log's start. For -1,
+   * the result depends on `fromBeginning` and `autoCommit`, as in kafkajs. Services that have no stored offset seek to
+   * -1, so always treating -1 as "latest" could skip records.
    */
   targetOfSeek({ topic }: PartitionState, offset: bigint): bigint | Reset {
     const { service } = this.run
     if (offset >= 0n) return offset
-    if (service.fromBeginning(topic)) return 'earliest'
-    if (service.autoCommit) return 'latest'
-    return offset === seekToLatest ? 'zero' : 'earliest'
+    if (offset === seekToEarliest || service.fromBeginning(topic)) return 'earliest'
+    return service.autoCommit ? 'latest' : 'zero'
   }
 
   /**
@@ -124,7 +123,7 @@ export class Starts {
   targetOfLastSeek({ topic }: PartitionState, offset: bigint): bigint | null {
     if (offset >= 0n) return offset
     // If retention has deleted offset 0, the next owner resets its position to the start of the log.
-    return this.run.service.fromBeginning(topic) ? 0n : null
+    return offset === seekToEarliest || this.run.service.fromBeginning(topic) ? 0n : null
   }
 
   // ---- The first commit

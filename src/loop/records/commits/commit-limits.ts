@@ -1,0 +1,59 @@
+import { now } from '../../../support/timing'
+import type { PartitionState } from '../partition-state'
+import type { RunState } from '../state'
+import type { CommitQueue } from './commit-queue'
+
+/**
+ * Makes `autoCommitThreshold` and `autoCommitInterval` hold while commits fail or are overdue. They then limit the
+ * handled records that the coordinator has yet to accept, because the partition's next owner would repeat those.
+ */
+export class CommitLimits {
+  /** For each partition, at most how many of its resolved offsets are not accepted yet. Only with a threshold. */
+  private readonly counts = new Map<PartitionState, number>()
+  private total = 0
+  private isWakeDue = false
+
+  constructor(
+    private readonly run: RunState,
+    private readonly queue: CommitQueue,
+    private readonly committedOffset: (state: PartitionState) => bigint,
+  ) {}
+
+  /** Called when the partition's position has changed, or the partition is gone. */
+  recount(state: PartitionState): void {
+    if (this.run.service.autoCommitThreshold == null) return
+    const isCounted = state.partition.phase !== 'gone' && state.cursor.hasValidPosition
+    const count = isCounted ? Math.max(0, Number(state.cursor.knownPosition - this.committedOffset(state))) : 0
+    this.total += count - (this.counts.get(state) ?? 0)
+    if (count > 0) this.counts.set(state, count)
+    else this.counts.delete(state)
+  }
+
+  /**
+   * Whether a handler may get further records. If not, its worker must not wait for the commit: a rebalance waits for
+   * the workers, and the commit may need that rebalance.
+   */
+  allowRecordsOrWake(): boolean {
+    if (!this.areReached) return true
+    if (!this.isWakeDue) this.run.inBackground(() => this.wakeAtNextOutcome())
+    return false
+  }
+
+  get areReached(): boolean {
+    const { queue } = this
+    if (!queue.isStalled || queue.isEmpty) return false
+    const { autoCommit, autoCommitInterval: interval, autoCommitThreshold: threshold } = this.run.service
+    if (!autoCommit) return false
+    if (interval != null && now() - queue.acceptedAt >= interval) return true
+    if (threshold == null || !(this.total >= threshold)) return false
+    for (const state of this.counts.keys()) this.recount(state)
+    return this.total >= threshold
+  }
+
+  private async wakeAtNextOutcome(): Promise<void> {
+    this.isWakeDue = true
+    await this.queue.changed.wait()
+    this.isWakeDue = false
+    this.run.wake()
+  }
+}
