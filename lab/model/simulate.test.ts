@@ -42,6 +42,13 @@ test('an edit in the middle of a deploy ends all waits', () => {
   expect(outcomes.map(countsOf)).toEqual([Array(8).fill(9), Array(8).fill(9), Array(6).fill(12)])
 })
 
+test('a deploy that an edit interrupts counts as two changes, so no move is counted twice in the least possible', () => {
+  const { start, steps } = presetOf('deploy')
+  const interrupted = { start, steps: [steps[0]!, [], ...steps.slice(1)] }
+  const { outcomes, shortfall } = runOf(interrupted, 'sticky')
+  expect([outcomes.map(({ least }) => least), shortfall]).toEqual([[0, 18, 0, 72, 0, 0, 0], undefined])
+})
+
 test.each(['own-topics', 'racks'])('kafka-sticky says that %s is not modelled', key => {
   expect(runOf(presetOf(key), 'kafka-sticky').refusal).toContain('not modelled')
 })

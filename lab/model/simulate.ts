@@ -60,18 +60,20 @@ export const simulate = (scenario: Scenario): Run[] =>
 function runOf(setup: Setup, scenario: Scenario): Run {
   const services = servicesOf(scenario)
   const { steps } = scenario
-  // The last step of the change that each step belongs to. All steps of one deploy are one change.
-  const ends = steps.map((step, i) =>
-    deployTo(step) ? steps.findLastIndex(other => deployTo(other) === deployTo(step)) : i,
-  )
+  // The last step of the change that each step belongs to. Adjacent steps of one deploy are one change.
+  const versions = steps.map(deployTo)
+  const endsChange = (i: number) => versions[i] === undefined || versions[i] !== versions[i + 1]
+  const ends = steps.map((_, i) => steps.findIndex((_, end) => end >= i && endsChange(end)))
   try {
     const outcomes = [begin(setup, scenario.start)]
     for (const [i, step] of steps.entries()) {
       const last = outcomes[i]!
-      const least = ends[i] === ends[i - 1] ? 0 : leastMoves(setup, services[ends[i]! + 1]!, last.owners)
-      const to = setup.handsOver ? deployTo(step) : undefined
+      const to = setup.handsOver ? versions[i] : undefined
       const deploy = to === undefined ? undefined : { to, leaving: [...last.leaving, ...stoppedBy(step, services[i]!)] }
-      outcomes.push({ ...rebalance(setup, services[i + 1]!, last.owners, deploy), least })
+      const outcome = rebalance(setup, services[i + 1]!, last.owners, deploy)
+      // The round that would make the whole change at once. Outside a deploy, that is the step's own first round.
+      const whole = () => (versions[i] ? planRound(setup, services[ends[i]! + 1]!, last.owners) : outcome.rounds[0]!)
+      outcomes.push({ ...outcome, least: ends[i] === ends[i - 1] ? 0 : leastMoves(whole()) })
     }
     const changes = [...new Set(ends)].map(end => outcomes.slice(ends.indexOf(end) + 1, end + 2))
     return { setup, outcomes, shortfall: changes.map(shortfallOf).find(Boolean) }
@@ -81,10 +83,7 @@ function runOf(setup: Setup, scenario: Scenario): Run {
   }
 }
 
-function leastMoves(setup: Setup, service: Service, owners: Owners): number {
-  const { request, plan } = planRound(setup, service, owners)
-  return fewestMoves(request, plan)
-}
+const leastMoves = ({ request, plan }: Round): number => fewestMoves(request, plan)
 
 function shortfallOf(change: readonly Outcome[]): Shortfall | undefined {
   const { moved, least } = totalOf(change)
