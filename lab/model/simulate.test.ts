@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { expect, test } from '@jest/globals'
 import { presets } from './presets'
 import { deployOf, nextNames, podId, type Scenario, servicesOf } from './scenario'
-import { countsOf, simulate, totalOf } from './simulate'
+import { countsOf, type Run, simulate, totalOf } from './simulate'
 
 const presetOf = (key: string) => presets.find(preset => preset.key === key)!
 const runOf = (scenario: Scenario, name: string) => simulate(scenario).find(({ setup }) => setup.name === name)!
@@ -47,6 +47,25 @@ test('a deploy that an edit interrupts counts as two changes, so no move is coun
   const interrupted = { start, steps: [steps[0]!, [], ...steps.slice(1)] }
   const { outcomes, shortfall } = runOf(interrupted, 'sticky')
   expect([outcomes.map(({ least }) => least), shortfall]).toEqual([[0, 18, 0, 72, 0, 0, 0], undefined])
+})
+
+test('an edit at any step reuses earlier outcomes, and gives the same as playing the scenario anew', () => {
+  const { start, steps: given } = presetOf('one-crashes')
+  const scenario = { start, steps: [...given, ...deployOf(servicesOf({ start, steps: given }).at(-1)!.consumers), []] }
+  const earlier = { scenario, runs: simulate(scenario) }
+  const shown = (runs: Run[]) =>
+    runs.map(({ shortfall, outcomes }) => [
+      shortfall,
+      outcomes.map(({ owners, moved, least }) => [owners, moved, least]),
+    ])
+  for (let step = 0; step <= scenario.steps.length; step++)
+    for (const added of [[], [[{ do: 'join', consumer: { id: 'new' } } as const]]]) {
+      const edited = { start, steps: [...scenario.steps.slice(0, step), ...added] }
+      const runs = simulate(edited, earlier)
+      expect(shown(runs)).toEqual(shown(simulate(edited)))
+      expect(runs[0]!.outcomes[Math.min(step, 1)]).toBe(earlier.runs[0]!.outcomes[Math.min(step, 1)])
+    }
+  expect(shown(simulate(presetOf('idle'), earlier))).toEqual(shown(simulate(presetOf('idle'))))
 })
 
 test.each(['own-topics', 'racks'])('kafka-sticky says that %s is not modelled', key => {

@@ -53,11 +53,27 @@ export interface Run {
   readonly refusal?: string
 }
 
-/** Plays the scenario with each setup. Without a deploy, hand-overs change no figure, so that setup is left out. */
-export const simulate = (scenario: Scenario): Run[] =>
-  setups.filter(({ handsOver }) => !handsOver || scenario.steps.some(deployTo)).map(setup => runOf(setup, scenario))
+/**
+ * Plays the scenario with each setup. Without a deploy, hand-overs change no figure, so that setup is left out.
+ *
+ * @param earlier a scenario with its runs. The steps with which both scenarios begin are not played again.
+ */
+export function simulate(scenario: Scenario, earlier?: { scenario: Scenario; runs: readonly Run[] }): Run[] {
+  const shared = earlier ? sharedOutcomes(scenario, earlier.scenario) : 0
+  const knownOf = (setup: Setup) => earlier?.runs.find(run => run.setup === setup)?.outcomes.slice(0, shared) ?? []
+  return setups
+    .filter(({ handsOver }) => !handsOver || scenario.steps.some(deployTo))
+    .map(setup => runOf(setup, scenario, knownOf(setup)))
+}
 
-function runOf(setup: Setup, scenario: Scenario): Run {
+/** A deploy at the end of the common steps does not count, because its `least` depends on how it goes on. */
+function sharedOutcomes({ start, steps }: Scenario, other: Scenario): number {
+  const differsAt = steps.findIndex((step, i) => step !== other.steps[i])
+  const common = differsAt < 0 ? steps : steps.slice(0, differsAt)
+  return start === other.start ? common.findLastIndex(step => !deployTo(step)) + 2 : 0
+}
+
+function runOf(setup: Setup, scenario: Scenario, known: readonly Outcome[]): Run {
   const services = servicesOf(scenario)
   const { steps } = scenario
   // The last step of the change that each step belongs to. Adjacent steps of one deploy are one change.
@@ -65,9 +81,9 @@ function runOf(setup: Setup, scenario: Scenario): Run {
   const endsChange = (i: number) => versions[i] === undefined || versions[i] !== versions[i + 1]
   const ends = steps.map((_, i) => steps.findIndex((_, end) => end >= i && endsChange(end)))
   try {
-    const outcomes = [begin(setup, scenario.start)]
-    for (const [i, step] of steps.entries()) {
-      const last = outcomes[i]!
+    const outcomes = known.length > 0 ? [...known] : [begin(setup, scenario.start)]
+    for (let i = outcomes.length - 1; i < steps.length; i++) {
+      const [step, last] = [steps[i]!, outcomes[i]!]
       const to = setup.handsOver ? versions[i] : undefined
       const deploy = to === undefined ? undefined : { to, leaving: [...last.leaving, ...stoppedBy(step, services[i]!)] }
       const outcome = rebalance(setup, services[i + 1]!, last.owners, deploy)

@@ -22,7 +22,7 @@ export let runs: readonly Run[] = simulate(state.scenario)
 
 /** Applies `changes`, simulates the scenario if it changed, and fires `statechange`, on which main.tsx redraws. */
 export function update(changes: Partial<State>): void {
-  if (changes.scenario && changes.scenario !== state.scenario) runs = simulate(changes.scenario)
+  if (changes.scenario && changes.scenario !== state.scenario) runs = simulate(changes.scenario, { ...state, runs })
   state = { ...state, ...changes }
   dispatchEvent(new Event('statechange'))
 }
