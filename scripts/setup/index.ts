@@ -42,7 +42,7 @@ export async function setUpVerify(): Promise<RunningKafka | undefined> {
 
 /** Like `setUpVerify`, but also gets the further tools of `test:suite`, or with `isFull` those of `test:full`. */
 export async function setUpSuite({ isFull }: { isFull: boolean }): Promise<RunningKafka | undefined> {
-  const programs: Program[] = ['Java', 'OpenSSL']
+  const programs: Program[] = ['Java', 'OpenSSL', 'Git']
   if (!process.env.CHROMIUM) programs.push('Chromium')
   if (isFull) programs.push('Compose')
   const missingPrograms = programs.filter(isMissing)

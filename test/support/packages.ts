@@ -28,6 +28,7 @@ export const aptPackages: Record<Installable, () => string[]> = {
   Docker: () => ['docker.io', 'iptables', ...(hasCommand('docker') ? [] : knownToApt('docker-cli'))],
   Compose: () => [knownToApt('docker-compose-v2')[0] ?? 'docker-compose'],
   Bash: () => ['bash'],
+  Git: () => ['git'],
 }
 
 const onMacOs = process.platform === 'darwin'
@@ -42,6 +43,7 @@ const homebrewPackages: Record<Installable, string | false> = {
   Docker: onMacOs && '--cask docker-desktop',
   Compose: 'docker-compose',
   Bash: 'bash',
+  Git: 'git',
 }
 
 const withoutPackage: Partial<Record<Installable, string>> = {

@@ -87,6 +87,7 @@ const finders = {
   PostgreSQL: () => at(findPostgres()),
   Compose: () => at(findCompose()),
   Bash: (): Finding => ({ problem: problemWith('bash', '3.2') }),
+  Git: (): Finding => ({ problem: problemWith('git', '2') }),
 }
 
 export type Program = keyof typeof finders
