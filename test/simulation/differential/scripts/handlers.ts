@@ -167,14 +167,15 @@ export default {
     const written = new Set()
     const eachBatch: EachBatch = async ({ batch, resolveOffset, uncommittedOffsets }) => {
       resolveOffset(batch.lastOffset())
-      if (sim.now < 60_000) throw new Error('the transaction was aborted')
+      // Records that have failed since the last restart are lost, also with stock kafkajs. So the fault ends with a crash.
+      if (sim.crashes < 2) throw new Error('the transaction was aborted')
       await service.transact(uncommittedOffsets())
       for (const { offset } of batch.messages) written.add(offset)
     }
     const service = await sim.start({ eachBatch, autoCommit: false }, { ...quick, maxBytesPerPartition: 1000 })
     await sleep(80_000)
-    sim.check('lost', 50 - written.size, below(6))
-    sim.expect({ committed: [50], crashes: atLeast(0.5) })
+    sim.check('lost', 50 - written.size, 0)
+    sim.expect({ committed: [50], crashes: 2 })
   },
 
   'a batch that is left unresolved is delivered again with newer records': async testbed => {
