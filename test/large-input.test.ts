@@ -39,7 +39,7 @@ function elementsVisitedBy(work: () => unknown): number {
 function readsRepeatedHeader(count: number) {
   const encoder = new Encoder().writeVarInt(count)
   for (const _ of range(count)) encoder.writeVarIntBytes('h').writeVarIntBytes(null)
-  return () => expect(new RecordReader(encoder.buffer, []).headers().h).toHaveLength(count)
+  return () => expect(new RecordReader(encoder.buffer).headers().h).toHaveLength(count)
 }
 
 /** Plans for members that all subscribe to `topics`, each with its own `coPartitioned`. */

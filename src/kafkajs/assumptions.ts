@@ -31,6 +31,7 @@ const assumptions = {
   connection: [
     ...['send', 'connect', 'disconnect', 'isConnected', 'rejectRequests', 'chunks', 'bytesBuffered', 'bytesNeeded'],
     ...['requestQueue.scheduleCheckPendingRequests', 'requestQueue.pending', 'requestQueue.throttledUntil'],
+    ...['processData', 'requestQueue.inflight', 'requestQueue.fulfillRequest'],
   ],
   runner: [
     ...['start', 'stop', 'commitOffsets', 'onCrash', 'retrier', 'logger.error'],

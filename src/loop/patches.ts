@@ -6,6 +6,7 @@ import { failedAssumptions } from '../kafkajs/assumptions'
 import type { KafkaJSCluster, KafkaJSConnection } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
 import { type Step, type Steps, wrap } from '../kafkajs/steps'
+import { keepFetchInPieces } from './sockets/fetch-pieces'
 import type { BuildPool, SocketSteps } from './sockets/socket'
 import { tolerateGoneTopics } from './workarounds/gone-topics'
 import { stopIdlePolling } from './workarounds/idle-queues'
@@ -96,6 +97,7 @@ function patchConnection(
   wrap(connection, 'connect', [socket?.refuseIfClosed, reconnects?.connect, workarounds?.functions?.connect])
   wrap(connection, 'disconnect', [reconnects?.disconnect])
   wrap(connection, 'send', [socket?.muteWhileOpening, closeIfSilent, workarounds?.goneTopics.send])
+  wrap(connection, 'processData', [socket && isAsAssumed ? keepFetchInPieces(connection) : undefined])
   wrap(connection.requestQueue, 'scheduleCheckPendingRequests', [workarounds && stopIdlePolling(connection)])
   workarounds?.functions?.guardSasl(connection)
   guardLogger(connection.logger)

@@ -70,3 +70,21 @@ test("a partition's records can be transferred to a worker exactly if kafkajs' r
     expect([size, isTransferable(records)]).toEqual([size, isTransferable(received)])
   }
 })
+
+test('a response is read alike wherever it is cut into pieces', async () => {
+  const bytes = response(11, await emptied(10), await emptied(13), (await emptied(16)).subarray(0, 20))
+  const whole = readFetchResponse(bytes, 11)
+  for (let size = 1; size < bytes.length; size++) {
+    const pieces = Array.from({ length: bytes.length / size + 1 }, (_, i) => bytes.subarray(i * size, (i + 1) * size))
+    expect(readFetchResponse(pieces, 11)).toEqual(whole)
+  }
+})
+
+test('a large batch that is cut off does not stay in memory with a small one', async () => {
+  const cutOff = Buffer.alloc(Buffer.poolSize)
+  const small = await emptied(10)
+  small.copy(cutOff)
+  cutOff.writeInt32BE(2 * cutOff.length, 8)
+  const { records } = partitionOf(small, cutOff)!
+  expect([records, records.buffer.byteLength]).toEqual([small, small.length])
+})

@@ -1,12 +1,7 @@
 import type { FetchedPartition } from '../../cluster/requests'
+import { batchAt } from './batch-format'
 import { fieldsOf } from './response-fields'
 
-// Byte positions in a record batch. `magic` is the format version. Formats before Kafka 0.11 lack epoch and delta.
-const lengthAt = 8
-const bodyAt = 12
-const leaderEpochAt = 12
-const magicAt = 16
-const lastOffsetDeltaAt = 23
 /** The size and the correlation id, which precede a response's body. */
 const responseHeaderBytes = 8
 const noRecords = { records: Buffer.alloc(0), nextOffset: -1n, firstEpoch: -1, lastEpoch: -1 }
@@ -16,12 +11,15 @@ const noRecords = { records: Buffer.alloc(0), nextOffset: -1n, firstEpoch: -1, l
  * reasons. It decompresses the records of all partitions at once, which takes much memory. And it drops a batch that
  * compaction has emptied, including the offsets in its header, so the consumer fetches that same batch for ever.
  */
-export function readFetchResponse(bytes: Buffer, version: number) {
-  const { skip, int16, int32, int64, slice, string, array } = fieldsOf(bytes)
+export function readFetchResponse(bytes: Buffer | readonly Buffer[], version: number) {
+  const { size, skip, int16, int32, int64, copyTo, string, array } = fieldsOf(bytes)
   // A handler cannot transfer a value to a worker if that lies in Node's shared buffer pool. kafkajs' values lie there
   // only if the whole response is small, so the copy of a partition's records must not depend on its own size.
-  const isPooled = responseHeaderBytes + bytes.length < Buffer.poolSize >>> 1
+  const isPooled = responseHeaderBytes + size < Buffer.poolSize >>> 1
   const allocate = isPooled ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
+  // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
+  const readRecords = (length: number) =>
+    length > 0 ? wholeBatches(copyTo(allocate(Math.min(length, size))), allocate) : noRecords
 
   // The properties are in the order of the fields in the response.
   const readPartition = (): FetchedPartition & { errorCode: number; logStartOffset: bigint } => ({
@@ -33,7 +31,7 @@ export function readFetchResponse(bytes: Buffer, version: number) {
     abortedTransactions:
       version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : [],
     preferredReadReplica: version >= 11 ? int32() : -1,
-    ...wholeBatches(slice(int32()), allocate),
+    ...readRecords(int32()),
   })
 
   const throttleTime = version >= 1 ? int32() : 0
@@ -62,22 +60,22 @@ function wholeBatches(
 ): Pick<FetchedPartition, keyof typeof noRecords> {
   let last = -1
   let end = 0
-  while (end + magicAt < bytes.length && bytes[end + magicAt] === bytes[magicAt]) {
-    const next = end + bodyAt + bytes.readUInt32BE(end + lengthAt)
+  while (end + batchAt.magic < bytes.length && bytes[end + batchAt.magic] === bytes[batchAt.magic]) {
+    const next = end + batchAt.body + bytes.readUInt32BE(end + batchAt.length)
     if (next > bytes.length) break
     last = end
     end = next
   }
   if (last < 0) return noRecords
-  const isLegacy = bytes[magicAt]! < 2
-  const delta = isLegacy ? 0 : bytes.readInt32BE(last + lastOffsetDeltaAt)
-  // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
-  const records = allocate(end)
-  bytes.copy(records, 0, 0, end)
+  const isLegacy = bytes[batchAt.magic]! < 2
+  const delta = isLegacy ? 0 : bytes.readInt32BE(last + batchAt.lastOffsetDelta)
+  let records = bytes.subarray(0, end)
+  // The limits of memory count only the whole batches, so a large rest must not stay alive with them.
+  if (bytes.length - end > end / 4) records = allocate(end).fill(records)
   return {
     records,
     nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n,
-    firstEpoch: isLegacy ? -1 : bytes.readInt32BE(leaderEpochAt),
-    lastEpoch: isLegacy ? -1 : bytes.readInt32BE(last + leaderEpochAt),
+    firstEpoch: isLegacy ? -1 : bytes.readInt32BE(batchAt.leaderEpoch),
+    lastEpoch: isLegacy ? -1 : bytes.readInt32BE(last + batchAt.leaderEpoch),
   }
 }

@@ -1,10 +1,12 @@
 import type { DecodedMessage, Modules } from '../../kafkajs/internals'
+import { batchAt, flags, isLegacy, viewOf } from './batch-format'
 import { codecLookup } from './codecs'
+import { Decimals, type Int64, int64At, sum } from './int64'
 import { RecordReader } from './record-reader'
 
-/** The bits of a record batch's attributes. */
-const flags = { logAppendTime: 0x08, transactional: 0x10, control: 0x20 }
-const recordsAt = 61
+const offsets = new Decimals()
+const timestamps = new Decimals()
+const producerIds = new Decimals()
 
 /**
  * Decodes whole record batches into the same objects as kafkajs does, with the compression codecs that are registered
@@ -21,75 +23,72 @@ export async function decodeRecords(
   bytes: Buffer,
   modules: Pick<Modules, 'Decoder' | 'decodeMessageSet' | 'compression' | 'gzip'>,
 ) {
-  if (bytes[16] !== 2) return modules.decodeMessageSet(new modules.Decoder(bytes), bytes.length)
+  if (isLegacy(bytes)) return modules.decodeMessageSet(new modules.Decoder(bytes), bytes.length)
   const messages: DecodedMessage[] = []
-  const headerNames: string[] = []
   const codecOf = codecLookup(modules)
-  // A DataView reads 64-bit integers faster than a Buffer, and their `toString()` is faster than `String()`.
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  for (let at = 0; at < bytes.length; ) {
-    const header = headerAt(view, at)
-    if (header.size < recordsAt) throw damaged(partition, header, 'it is shorter than its header')
-    const stored = bytes.subarray(at + recordsAt, at + header.size)
-    at += header.size
-    const codec = codecOf(header.attributes)
+  const view = viewOf(bytes)
+  const plain = new RecordReader(bytes)
+  for (let at = 0, end = 0; at < bytes.length; at = end) {
+    const start = at + batchAt.records
+    end = at + batchAt.body + view.getInt32(at + batchAt.length)
+    if (end < start) throw damaged(partition, view, at, 'it is shorter than its header')
+    const codec = codecOf(view.getInt16(at + batchAt.attributes))
     // A batch that compaction has emptied is only a header.
-    const records = codec && stored.length > 0 ? await codec.decompress(stored) : stored
+    const reader =
+      codec && end > start
+        ? new RecordReader(await codec.decompress(bytes.subarray(start, end)))
+        : plain.within(start, end)
     try {
-      readRecords(new RecordReader(records, headerNames), header, messages)
+      readRecords(reader, view, at, messages)
     } catch (error) {
-      throw damaged(partition, header, (error as Error).message)
+      throw damaged(partition, view, at, (error as Error).message)
     }
   }
   return messages
 }
 
-const damaged = (partition: string, { firstOffset }: BatchHeader, reason: string) =>
-  new RangeError(`The record batch at offset ${firstOffset} of ${partition} is damaged: ${reason}`)
+const damaged = (partition: string, view: DataView, at: number, reason: string) =>
+  new RangeError(`The record batch at offset ${view.getBigInt64(at)} of ${partition} is damaged: ${reason}`)
 
-type BatchHeader = ReturnType<typeof headerAt>
-
-/** Reads the header of a record batch. kafkajs gives most of it to handlers, as `message.batchContext`. */
-function headerAt(view: DataView, at: number) {
-  const firstOffset = view.getBigInt64(at)
-  const size = 12 + view.getInt32(at + 8)
-  const attributes = view.getInt16(at + 21)
-  const firstTimestamp = view.getBigInt64(at + 27)
-  const count = view.getInt32(at + 57)
+/** Reads the records of the batch whose header is at `at`. kafkajs gives most of the header to handlers too. */
+function readRecords(reader: RecordReader, view: DataView, at: number, into: object[]): void {
+  const firstOffset = int64At(view, at + batchAt.firstOffset)
+  const firstTimestamp = int64At(view, at + batchAt.firstTimestamp)
+  const maxTimestamp = int64At(view, at + batchAt.maxTimestamp)
+  const bits = view.getInt16(at + batchAt.attributes)
+  const count = view.getInt32(at + batchAt.count)
+  const isControlRecord = (bits & flags.control) > 0
+  const hasOwnTimes = (bits & flags.logAppendTime) === 0
+  const firstTime = timestamps.of(firstTimestamp)
   const batchContext = {
-    firstOffset: firstOffset.toString(),
-    firstTimestamp: firstTimestamp.toString(),
-    partitionLeaderEpoch: view.getInt32(at + 12),
-    inTransaction: (attributes & flags.transactional) > 0,
-    isControlBatch: (attributes & flags.control) > 0,
-    lastOffsetDelta: view.getInt32(at + 23),
-    producerId: view.getBigInt64(at + 43).toString(),
-    producerEpoch: view.getInt16(at + 51),
-    firstSequence: view.getInt32(at + 53),
-    maxTimestamp: view.getBigInt64(at + 35).toString(),
-    timestampType: attributes & flags.logAppendTime ? 1 : 0,
+    firstOffset: offsets.of(firstOffset),
+    firstTimestamp: firstTime,
+    partitionLeaderEpoch: view.getInt32(at + batchAt.leaderEpoch),
+    inTransaction: (bits & flags.transactional) > 0,
+    isControlBatch: isControlRecord,
+    lastOffsetDelta: view.getInt32(at + batchAt.lastOffsetDelta),
+    producerId: producerIds.of(int64At(view, at + batchAt.producerId)),
+    producerEpoch: view.getInt16(at + batchAt.producerEpoch),
+    firstSequence: view.getInt32(at + batchAt.firstSequence),
+    maxTimestamp: maxTimestamp === firstTimestamp ? firstTime : timestamps.of(maxTimestamp),
+    timestampType: hasOwnTimes ? 0 : 1,
     magicByte: 2,
   }
-  return { firstOffset, size, attributes, firstTimestamp, count, batchContext }
-}
-
-function readRecords(reader: RecordReader, header: BatchHeader, into: object[]): void {
-  const { firstOffset, firstTimestamp, count, batchContext } = header
-  const { magicByte, timestampType, maxTimestamp, isControlBatch: isControlRecord } = batchContext
-  let timestamp = timestampType === 0 ? batchContext.firstTimestamp : maxTimestamp
-  let lastDelta: number | bigint = 0
+  let timestamp = hasOwnTimes ? firstTime : batchContext.maxTimestamp
+  let lastDelta: Int64 = 0
   for (let i = 0; i < count; i++) {
     const end = reader.varint() + reader.at
     const attributes = reader.int8()
     const delta = reader.varlong()
-    if (delta !== lastDelta && timestampType === 0) timestamp = (firstTimestamp + BigInt(delta)).toString()
+    if (delta !== lastDelta && hasOwnTimes) timestamp = timestamps.of(sum(firstTimestamp, delta))
     lastDelta = delta
-    const offset = (firstOffset + BigInt(reader.varint())).toString()
+    const offsetDelta = reader.varint()
+    const offset = offsetDelta === 0 ? batchContext.firstOffset : offsets.of(sum(firstOffset, offsetDelta))
     const key = reader.nullableBytes()
     const value = reader.nullableBytes()
     const headers = reader.headers()
     if (reader.at !== end) throw new RangeError(`the fields of record ${i} do not end where its length says`)
-    into.push({ magicByte, attributes, timestamp, offset, key, value, headers, isControlRecord, batchContext })
+    into.push({ magicByte: 2, attributes, timestamp, offset, key, value, headers, isControlRecord, batchContext })
   }
   if (!reader.isAtEnd) throw new RangeError(`its ${count} records do not fill it`)
 }

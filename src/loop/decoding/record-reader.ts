@@ -1,27 +1,59 @@
 type HeaderValue = Buffer | null
 type Headers = Record<string, HeaderValue | HeaderValue[]>
 
+/** The class behind Node's Buffers. Its constructor lacks the checks of `subarray()`, which take half as long again. */
+const View: new (memory: ArrayBufferLike, at: number, length: number) => Buffer = Reflect.get(Buffer, Symbol.species)
+
+/** The latest header name at each of the first positions in a record. */
+const headerNames: string[] = []
+const cached = { names: 64, length: 256 }
+
+const endsEarly = () => new RangeError('a record ends early')
+
 /** Reads the fields of records. Their numbers and lengths are zigzag-encoded, with seven bits in each byte. */
 export class RecordReader {
   at = 0
+  private end: number
+  private readonly memory: ArrayBufferLike
+  private readonly byteOffset: number
 
-  /** @param headerNames a cache of the latest header name at each position in a record. The reader updates it. */
-  constructor(
-    private readonly bytes: Buffer,
-    private readonly headerNames: string[],
-  ) {}
+  constructor(private readonly bytes: Buffer) {
+    this.end = bytes.length
+    this.memory = bytes.buffer
+    this.byteOffset = bytes.byteOffset
+  }
+
+  /** Limits the reader to a part of its bytes, and goes to the start of that part. */
+  within(start: number, end: number): this {
+    this.at = start
+    this.end = Math.min(end, this.bytes.length)
+    return this
+  }
 
   get isAtEnd(): boolean {
-    return this.at === this.bytes.length
+    return this.at === this.end
+  }
+
+  private byte(): number {
+    if (this.at >= this.end) throw endsEarly()
+    return this.bytes[this.at++]!
+  }
+
+  /** Advances by `length` bytes, and returns where they begin. */
+  private skip(length: number): number {
+    const start = this.at
+    if (length > this.end - start) throw endsEarly()
+    this.at = start + length
+    return start
   }
 
   int8(): number {
-    return this.bytes.readInt8(this.at++)
+    return (this.byte() << 24) >> 24
   }
 
   varint(): number {
     for (let zigzag = 0, shift = 0; ; shift += 7) {
-      const byte = this.bytes.readUInt8(this.at++)
+      const byte = this.byte()
       zigzag |= (byte & 0x7f) << shift
       if (byte < 0x80) return (zigzag >>> 1) ^ -(zigzag & 1)
     }
@@ -34,7 +66,7 @@ export class RecordReader {
     if (this.at - start <= 4) return short
     this.at = start
     for (let zigzag = 0n, shift = 0n; ; shift += 7n) {
-      const byte = this.bytes.readUInt8(this.at++)
+      const byte = this.byte()
       zigzag |= BigInt(byte & 0x7f) << shift
       if (byte < 0x80) return (zigzag >> 1n) ^ -(zigzag & 1n)
       // Damaged bytes could otherwise make up a number of a million digits, which would take minutes.
@@ -44,9 +76,7 @@ export class RecordReader {
 
   nullableBytes(): Buffer | null {
     const length = this.varint()
-    if (length < 0) return null
-    this.at += length
-    return this.bytes.subarray(this.at - length, this.at)
+    return length < 0 ? null : new View(this.memory, this.byteOffset + this.skip(length), length)
   }
 
   /** A header that occurs more than once becomes an array of its values. */
@@ -75,12 +105,11 @@ export class RecordReader {
   private headerName(position: number): string {
     const length = this.varint()
     if (length < 0) return 'null'
-    const start = this.at
-    this.at += length
-    const previous = this.headerNames[position]
+    const start = this.skip(length)
+    const previous = headerNames[position]
     if (previous?.length === length && hasAsciiAt(this.bytes, start, previous)) return previous
     const name = this.bytes.toString('utf8', start, this.at)
-    this.headerNames[position] = name
+    if (position < cached.names && length <= cached.length) headerNames[position] = name
     return name
   }
 }

@@ -28,10 +28,10 @@ export interface Service {
    * the error is not retriable, rejects with the error that kafkajs would report in its CRASH event.
    */
   retry(attempt: Attempt): Promise<void>
-  /** Decodes fetched records, and decompresses them with the compression codecs that are registered in kafkajs. */
-  decode(topic: string, fetchOffset: bigint, fetched: FetchedPartition): Promise<Batch>
-  /** Concatenates consecutive batches of one partition. */
-  join(batches: readonly Batch[]): Batch
+  /** Cuts fetched records into slices of at least `minRecords`, which can be decoded one by one. */
+  slice(topic: string, fetchOffset: bigint, fetched: FetchedPartition, minRecords: number): Slice[]
+  /** Makes the argument of `eachBatch` from consecutive slices of one partition. */
+  batchOf(partition: Partition, fetchOffset: bigint, highWatermark: bigint, slices: readonly Decoded[]): Batch
   /** The error that kafkajs' `heartbeat()` and commits reject with in a rebalance. */
   rebalanceError(): Error
 }
@@ -47,6 +47,17 @@ export interface RecordEvents {
   offsetOutOfRange(partition: Partition, offset: bigint, resetTo: bigint): void
   readReplicaChanged(partition: Partition, nodeId: number): void
 }
+
+/** Whole record batches from one Fetch response. */
+export interface Slice {
+  /** How many `messages` it has; null if only decoding can tell. */
+  readonly size: number | null
+  /** Decompresses with the codecs that are registered in kafkajs. Rejects if any of the record batches is damaged. */
+  decode(): Promise<Decoded>
+}
+
+/** The lists of kafkajs' `Batch`: all records, those from the fetch offset on, and those of them that a handler gets. */
+export type Decoded = Readonly<Record<'rawMessages' | 'messagesWithinOffset' | 'messages', Batch['messages']>>
 
 export interface BatchSummary {
   readonly partition: Partition

@@ -1,9 +1,9 @@
 import { nameOf } from '../../cluster/by-topic'
 import { errorCodes } from '../../cluster/codes'
-import type { KafkaJSBatch, Modules, Runner } from '../../kafkajs/internals'
+import type { Modules, Runner } from '../../kafkajs/internals'
 import type { Settings } from '../../kafkajs/settings'
-import { withoutAborted } from '../decoding/aborted'
 import { decodeRecords } from '../decoding/record-batches'
+import { sliceRecords } from '../decoding/slices'
 import type { RecordEvents, Service } from '../records/service'
 
 /** Reads the user's handlers from kafkajs' `Runner`, the internal object that `consumer.run()` creates. */
@@ -31,33 +31,17 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
       return BigInt(String(offset))
     },
     retry: attempt => runner.retrier((_bail, retryCount) => attempt(retryCount)),
-    async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
-      const messages = await decodeRecords(nameOf(topic, partition), records, modules)
-      const batch = new modules.Batch(topic, String(fetchOffset), {
-        partition,
-        highWatermark: String(highWatermark),
-        messages: [],
-      })
-      // A broker returns whole batches, so records may lie before `fetchOffset`. kafkajs' `Batch` constructor would
-      // drop them by parsing every record's offset. Finding the first to keep is faster, so the lists are filled here.
-      const withinOffset = (all: typeof messages) => {
-        const first = all.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
-        return first < 0 ? [] : all.slice(first)
-      }
-      const committed = abortedTransactions.length > 0 ? withoutAborted(messages, abortedTransactions) : messages
-      batch.rawMessages = messages
-      batch.messagesWithinOffset = withinOffset(messages)
-      batch.messages = withinOffset(committed).filter(({ isControlRecord }) => !isControlRecord)
-      return batch
+    slice(topic, fetchOffset, fetched, minRecords) {
+      const name = nameOf(topic, fetched.partition)
+      return sliceRecords(fetched, fetchOffset, minRecords, batches => decodeRecords(name, batches, modules))
     },
-    // Batches are joined after decoding, because each Fetch response has its own list of aborted transactions.
-    join(batches: readonly KafkaJSBatch[]) {
-      const first = batches[0]!
-      if (batches.length === 1) return first
-      first.highWatermark = batches.at(-1)!.highWatermark
+    batchOf({ topic, id: partition }, fetchOffset, highWatermark, slices) {
+      // The constructor would parse and filter every record again, so the lists are filled afterwards.
+      const data = { partition, highWatermark: String(highWatermark), messages: [] }
+      const batch = new modules.Batch(topic, String(fetchOffset), data)
       for (const list of ['messages', 'messagesWithinOffset', 'rawMessages'] as const)
-        first[list] = batches.flatMap(batch => batch[list])
-      return first
+        batch[list] = slices.length === 1 ? slices[0]![list].slice() : slices.flatMap(slice => slice[list])
+      return batch
     },
     rebalanceError: () => modules.protocolErrors.createErrorFromCode(errorCodes.REBALANCE_IN_PROGRESS),
   }

@@ -30,7 +30,7 @@ test.each([4, 5])('a batch that ends at %i, not after the fetch offset, advances
 
 test('records are decoded ahead once, and an error of that is thrown when they are taken', async () => {
   const decode = jest.fn(() => Promise.reject(new Error('corrupt')))
-  const { buffer, cursor } = fakeRun({ decode }).a
+  const { buffer, cursor } = fakeRun({ slice: () => [{ size: 1, decode }] }).a
   buffer.decodeAhead()
   cursor.recordsFetched(records(0, 1))
   buffer.decodeAhead()

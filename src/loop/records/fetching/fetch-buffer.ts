@@ -1,26 +1,19 @@
 import type { FetchedPartition } from '../../../cluster/requests'
-import type { Batch } from '../../../kafkajs/batch'
 import { now } from '../../../support/timing'
 import type { Partition } from '../../group/partitions'
-import type { BatchSummary, Service } from '../service'
+import type { Service } from '../service'
+import { CachedSlice, OpenBatch } from './open-batch'
 
 /** The records that one Fetch response contained for one partition. */
 interface Chunk {
   readonly fetchOffset: bigint
   readonly fetched: FetchedPartition
   readonly fetchedAt: number
-  decoded?: Promise<Batch>
+  slices?: CachedSlice[]
 }
 
-/** A decoded batch that has been taken from the buffer, and whose records are not all handled yet. */
-export interface OpenBatch {
-  readonly batch: Batch
-  readonly chunks: readonly Chunk[]
-  /** The size and offsets of the part of the batch that is not handled yet. */
-  rest: BatchSummary
-  /** Where the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
-  startOffset: bigint
-}
+/** `eachMessage` gets its records from slices of at least this many. */
+export const sliceSize = 128
 
 /** The view of a buffer for all code except `Cursor`: it can take records, but not add any or set the fetch offset. */
 export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add'>>
@@ -37,6 +30,8 @@ export class FetchBuffer {
   openBytes = 0
   waitingBytes = 0
   private readonly waiting: Chunk[] = []
+  /** Where the Fetch responses in `open` begin, and when they came. */
+  private arrivals: Pick<Chunk, 'fetchOffset' | 'fetchedAt'>[] = []
 
   constructor(
     private readonly partition: Partition,
@@ -70,7 +65,8 @@ export class FetchBuffer {
   /** When the record at `startOffset` was fetched, by `now()`. The buffer must not be empty. */
   get fetchedAt(): number {
     const { open } = this
-    return (open?.chunks.findLast(({ fetchOffset }) => fetchOffset <= open.startOffset) ?? this.waiting[0]!).fetchedAt
+    return (open ? this.arrivals.findLast(({ fetchOffset }) => fetchOffset <= open.startOffset) : this.waiting[0])!
+      .fetchedAt
   }
 
   add(fetched: FetchedPartition): void {
@@ -83,15 +79,22 @@ export class FetchBuffer {
 
   /** Starts to decode the next records before the handler needs them. A decoding error is thrown later, by `take()`. */
   decodeAhead(): void {
-    if (this.waiting[0]) this.decode(this.waiting[0]).catch(() => {})
+    if (this.waiting[0]) for (const slice of this.slicesOf(this.waiting[0])) slice.decode().catch(() => {})
   }
 
   /**
-   * Returns the partly handled batch, if any. Otherwise decodes the next records into a new batch. The records of
-   * several small Fetch responses are merged into one batch, up to `maxBytesPerPartition`, to save handler calls.
+   * Returns the partly handled batch, if any. Otherwise opens a new batch. Rejects if the batch's next records
+   * cannot be decoded.
    */
   async take(): Promise<OpenBatch> {
-    if (this.open) return this.open
+    const open = this.open ?? (await this.openNext())
+    this.open = open
+    if (open.needsSlice) await open.decodeNext()
+    return open
+  }
+
+  /** The records of several small Fetch responses are merged, up to `maxBytesPerPartition`, to save handler calls. */
+  private async openNext(): Promise<OpenBatch> {
     const maxBytes = Math.min(this.service.maxBytesPerPartition, this.service.fetch.maxBytes)
     const chunks: Chunk[] = []
     for (const chunk of this.waiting) {
@@ -102,20 +105,15 @@ export class FetchBuffer {
     }
     this.waiting.splice(0, chunks.length)
     this.waitingBytes -= this.openBytes
-    const startOffset = chunks[0]!.fetchOffset
-    const nextOffset = this.startOffset
-    const batch = this.service.join(await Promise.all(chunks.map(chunk => this.decode(chunk))))
-    const first = batch.firstOffset()
-    const rest = {
-      partition: this.partition,
-      size: batch.messages.length,
-      firstOffset: BigInt(first ?? startOffset),
-      lastOffset: first === null ? nextOffset - 1n : BigInt(batch.lastOffset()),
-      nextOffset,
-      highWatermark: chunks.at(-1)!.fetched.highWatermark,
-    }
-    this.open = { batch, chunks, rest, startOffset }
-    return this.open
+    this.arrivals = chunks.map(({ fetchOffset, fetchedAt }) => ({ fetchOffset, fetchedAt }))
+    const { partition, service, startOffset: nextOffset } = this
+    const { fetchOffset } = chunks[0]!
+    const { highWatermark } = chunks.at(-1)!.fetched
+    const slices = chunks.flatMap(chunk => this.slicesOf(chunk))
+    const decoded = service.eachMessage ? null : await Promise.all(slices.map(slice => slice.decode()))
+    const open = await OpenBatch.of(slices, fetchOffset, { partition, nextOffset, highWatermark })
+    open.whole = decoded && service.batchOf(partition, fetchOffset, highWatermark, decoded)
+    return open
   }
 
   closeBatch(): void {
@@ -123,8 +121,12 @@ export class FetchBuffer {
     this.openBytes = 0
   }
 
-  private decode(chunk: Chunk): Promise<Batch> {
-    chunk.decoded ??= this.service.decode(this.partition.topic, chunk.fetchOffset, chunk.fetched)
-    return chunk.decoded
+  private slicesOf(chunk: Chunk): CachedSlice[] {
+    const { service, partition } = this
+    const minRecords = service.eachMessage ? sliceSize : Number.POSITIVE_INFINITY
+    chunk.slices ??= service
+      .slice(partition.topic, chunk.fetchOffset, chunk.fetched, minRecords)
+      .map(slice => new CachedSlice(slice))
+    return chunk.slices
   }
 }

@@ -3,7 +3,7 @@ import { now, timers, yieldToEventLoop } from '../../../support/timing'
 import { catchUpMs } from '../../group/membership'
 import { offsetOf } from '../commits/commit-queue'
 import type { Commits } from '../commits/commits'
-import type { OpenBatch } from '../fetching/fetch-buffer'
+import type { OpenBatch } from '../fetching/open-batch'
 import type { PartitionState } from '../partition-state'
 import type { Seeks } from '../positions/seeks'
 import type { BatchSummary } from '../service'
@@ -73,19 +73,17 @@ export class HandlerTurn implements Turn {
   async eachMessage(open: OpenBatch, othersWait: () => boolean): Promise<BatchSummary> {
     const { state, run, commits, heartbeat, pause } = this
     const { topic, id: partition } = state.partition
-    const { messages } = open.batch
     const { rest } = open
     let left = rest.size
     // Counting offsets is much faster than parsing them. Compaction and transactions leave gaps between them.
     const hasGaps = rest.nextOffset - open.startOffset !== BigInt(rest.size)
     const endsAt = now() + turnMs
-    while (left > 0 && this.mayContinueOrWake()) {
-      const message = messages[messages.length - left]!
+    for (let message = open.next; message && this.mayContinueOrWake(); message = open.next) {
       const next = (hasGaps ? parseOffset(message.offset) : open.startOffset) + 1n
       state.committed.delivering(open.startOffset, next)
       await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
       left--
-      open.startOffset = next
+      open.advance(next)
       run.handledAt = this.progressAt = now()
       // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an
       // auto commit must not move past that record.
@@ -93,19 +91,27 @@ export class HandlerTurn implements Turn {
       commits.resolve(state, next)
       if (run.service.autoCommit && commits.isDueAfterRecount()) await this.autoCommit()
       else commits.autoCommitIfLeaving()
+      if (open.needsSlice) await this.decodeNext(open)
       if (this.progressAt >= endsAt && othersWait()) break
       if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     }
-    if (left === 0) {
+    if (open.isAtEnd) {
       if (!this.seeks.has(state)) commits.resolve(state, rest.nextOffset)
       state.buffer.closeBatch()
       return rest
     }
-    open.rest = { ...rest, size: left, firstOffset: BigInt(messages.at(-left)!.offset) }
+    open.rest = { ...rest, size: left, firstOffset: BigInt(open.next?.offset ?? open.startOffset) }
     return { ...rest, size: rest.size - left, lastOffset: open.startOffset - 1n, nextOffset: open.startOffset }
   }
 
-  async eachBatch({ batch, rest }: OpenBatch): Promise<BatchSummary> {
+  /** A decoding error ends the turn. It is no error of the handler, and the next `take()` throws it. */
+  private async decodeNext(open: OpenBatch): Promise<void> {
+    await open.decodeNext().catch(() => {})
+    this.checkedAt = -1
+  }
+
+  async eachBatch({ whole, rest }: OpenBatch): Promise<BatchSummary> {
+    const batch = whole!
     const { state, run, commits, heartbeat, pause } = this
     const { cursor } = state
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n

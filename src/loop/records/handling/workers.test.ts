@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
 import { after, pass } from '../../group/testing/fake-timers'
 import { Rewinds } from '../positions/rewinds'
-import { fakeRun, needLookup, type Options, records } from '../testing/fake-run'
+import { fakeRun, needLookup, type Options, records, slicesOf } from '../testing/fake-run'
 import { graceMs, turnMs } from './handlers'
 import { Workers } from './workers'
 
@@ -135,10 +135,47 @@ test.each([
 })
 
 test('records that cannot be decoded are fetched again after a back-off', async () => {
-  const { a, update, retries } = start({ decode: () => Promise.reject(error) })
+  const { a, update, retries } = start({ slice: () => [{ size: 1, decode: () => Promise.reject(error) }] })
   update(a)
   await pass()
   expect([retries.errorOf(a), a.buffer.isEmpty, a.buffer.fetchOffset]).toEqual([error, true, 0n])
+})
+
+/** Each partition has five slices of two records. `decoded` lists the slices that have been decoded. */
+function inSlices(eachMessage: (offset: string) => unknown, damaged = -1) {
+  const decoded: number[] = []
+  const slice = () =>
+    slicesOf(0n, 10, 2).map(({ size, decode }, i) => ({
+      size,
+      decode: () => (decoded.push(i) && i === damaged ? Promise.reject(error) : decode()),
+    }))
+  const setting = start({ slice, eachMessage: payload => eachMessage((payload as EachMessagePayload).message.offset) })
+  setting.a.cursor.sought(0n)
+  setting.a.cursor.recordsFetched(records(0, 10))
+  return { ...setting, decoded }
+}
+
+test('a slice is decoded once eachMessage reaches it, but the batch is announced whole', async () => {
+  const counts: number[] = []
+  const { a, update, decoded, events } = inSlices(() => counts.push(decoded.length))
+  update(a)
+  await pass()
+  expect([decoded, counts]).toEqual([
+    [0, 4, 1, 2, 3],
+    [2, 2, 3, 3, 4, 4, 5, 5, 5, 5],
+  ])
+  expect(events.batchStarted.mock.calls).toMatchObject([[{ size: 10, firstOffset: 0n, lastOffset: 9n }]])
+})
+
+test('a damaged slice ends its batch: the records before it are committed, and the handler is not blamed', async () => {
+  const offsets: string[] = []
+  const { a, update, retries, events, sentCommits } = inSlices(offset => offsets.push(offset), 2)
+  for (const _ of [1, 2]) {
+    update(a)
+    await pass()
+  }
+  expect([offsets.join(''), sentCommits(), a.buffer.fetchOffset]).toEqual(['0123', ['0@4'], 4n])
+  expect([retries.errorOf(a), events.handlerFailed.mock.calls]).toEqual([error, []])
 })
 
 test('a handler that rejects with nothing is reported with a TypeError, unless its partition is gone', async () => {

@@ -1,6 +1,6 @@
 import { now, timers, yieldToEventLoop } from '../../../support/timing'
 import type { Commits } from '../commits/commits'
-import type { OpenBatch } from '../fetching/fetch-buffer'
+import type { OpenBatch } from '../fetching/open-batch'
 import type { PartitionState } from '../partition-state'
 import type { Rewinds } from '../positions/rewinds'
 import type { Seeks } from '../positions/seeks'
@@ -141,7 +141,7 @@ export class Workers {
         : turn.eachMessage(open, () => !this.waiting.isEmpty))
       if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'returned')
       this.retries.endStreak(state)
-      if (handled.size > 0) this.batchesSinceCommit += handled.size / open.batch.messages.length
+      if (handled.size > 0) this.batchesSinceCommit += handled.size / open.size
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
     } catch (thrown) {

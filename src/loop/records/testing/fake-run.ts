@@ -12,7 +12,7 @@ import type { Lookup } from '../positions/cursor'
 import { Seeks } from '../positions/seeks'
 import { Starts } from '../positions/starts'
 import { Retries } from '../retries'
-import type { Attempt, Service } from '../service'
+import type { Attempt, Decoded, Service, Slice } from '../service'
 import { RunState } from '../state'
 
 export const kafkaError: (code: number) => Error = require('kafkajs/src/protocol/error').createErrorFromCode
@@ -39,6 +39,13 @@ const batchOf = (messages: Batch['messages']): Batch => ({
   firstOffset: () => messages[0]?.offset ?? null,
   lastOffset: () => messages.at(-1)!.offset,
 })
+
+export function slicesOf(from: bigint, count: number, minRecords: number): Slice[] {
+  const messages = Array.from({ length: Math.min(count, minRecords) }, (_, i) => ({ offset: `${from + BigInt(i)}` }))
+  const decode = async () => ({ rawMessages: messages, messagesWithinOffset: messages, messages })
+  const rest = count > minRecords ? slicesOf(from + BigInt(minRecords), count - minRecords, minRecords) : []
+  return [{ size: messages.length, decode }, ...rest]
+}
 
 type Body = {
   topics: ByTopic<{ partition: number; offset?: string; timestamp?: number; epoch?: number }>
@@ -108,9 +115,10 @@ function fakeService({ maxWaitTime = 5000, minBytes = 1, maxBytes = 1000, isolat
     takeTransactionOffset: () => undefined,
     /** Three retries, each after 100 ms. */
     retry: (attempt: Attempt) => retrier((_: unknown, retryCount: number) => attempt(retryCount)),
-    decode: async (_: string, from: bigint, { records }: FetchedPartition) =>
-      batchOf(Array.from({ length: Math.floor(records.length / 10) }, (_, i) => ({ offset: `${from + BigInt(i)}` }))),
-    join: (batches: readonly Batch[]) => batchOf(batches.flatMap(({ messages }) => messages)),
+    slice: (_: string, from: bigint, { records }: FetchedPartition, minRecords: number) =>
+      slicesOf(from, Math.floor(records.length / 10), minRecords),
+    batchOf: (_: unknown, _from: bigint, _end: bigint, slices: readonly Decoded[]) =>
+      batchOf(slices.flatMap(({ messages }) => messages)),
     rebalanceError: () => kafkaError(27),
     ...rest,
   }

@@ -1,0 +1,67 @@
+import type { FetchedPartition } from '../../cluster/requests'
+import type { DecodedMessage } from '../../kafkajs/internals'
+import type { Slice } from '../records/service'
+import { abortedBatches } from './aborted'
+import { batchAt, flags, isLegacy, viewOf } from './batch-format'
+import { int64At } from './int64'
+
+/** What the headers of a slice's record batches tell. */
+interface Headers {
+  size: number | null
+  /** The first offsets of the batches that no handler gets: those of control records and of aborted transactions. */
+  hidden?: Set<string>
+}
+
+/**
+ * Cuts a partition's fetched records into slices of whole record batches, by their headers alone. Each slice but the
+ * last has at least `minRecords` records.
+ */
+export function sliceRecords(
+  { records, abortedTransactions }: Pick<FetchedPartition, 'records' | 'abortedTransactions'>,
+  fetchOffset: bigint,
+  minRecords: number,
+  decode: (batches: Buffer) => Promise<DecodedMessage[]>,
+): Slice[] {
+  const sliceOf = (batches: Buffer, { size, hidden }: Headers): Slice => ({
+    size,
+    async decode() {
+      const rawMessages = await decode(batches)
+      const messagesWithinOffset = size === null ? from(fetchOffset, rawMessages) : rawMessages
+      const messages = hidden
+        ? messagesWithinOffset.filter(({ batchContext }) => !hidden.has(batchContext!.firstOffset))
+        : messagesWithinOffset
+      return { rawMessages, messagesWithinOffset, messages }
+    },
+  })
+  if (isLegacy(records)) return [sliceOf(records, { size: null })]
+
+  const view = viewOf(records)
+  const isAborted = abortedBatches(view, abortedTransactions)
+  const slices: Slice[] = []
+  // A broker returns whole batches, so the first ones may have records before the fetch offset.
+  let isBefore = true
+  for (let at = 0; at < records.length; ) {
+    const start = at
+    const headers: Headers = { size: 0 }
+    for (let total = 0; total < minRecords && at < records.length; ) {
+      const end = at + batchAt.body + view.getInt32(at + batchAt.length)
+      // This batch is damaged, and the decoder will say so.
+      if (end < at + batchAt.records) return [...slices, sliceOf(records.subarray(start), { size: null })]
+      const count = view.getInt32(at + batchAt.count)
+      isBefore &&= int64At(view, at) < fetchOffset
+      if (isBefore) headers.size = null
+      if (isAborted(at) || view.getInt16(at + batchAt.attributes) & flags.control)
+        (headers.hidden ??= new Set()).add(String(int64At(view, at)))
+      else if (headers.size !== null) headers.size += count
+      total += count
+      at = end
+    }
+    slices.push(sliceOf(records.subarray(start, at), headers))
+  }
+  return slices
+}
+
+function from(offset: bigint, messages: DecodedMessage[]): DecodedMessage[] {
+  const first = messages.findIndex(message => BigInt(message.offset) >= offset)
+  return first < 0 ? [] : messages.slice(first)
+}

@@ -1,0 +1,96 @@
+import type { Batch } from '../../../kafkajs/batch'
+import type { BatchSummary, Decoded, Slice } from '../service'
+
+/** A slice that is decoded at most once. */
+export class CachedSlice {
+  private decoded: Promise<Decoded> | undefined
+
+  constructor(private readonly slice: Slice) {}
+
+  get size(): number | null {
+    return this.slice.size
+  }
+
+  decode(): Promise<Decoded> {
+    this.decoded ??= this.slice.decode()
+    return this.decoded
+  }
+
+  /** The garbage collector finds out late that an old object is dead, and until then preserves all that it refers to. */
+  forget(): void {
+    this.decoded = undefined
+  }
+}
+
+/**
+ * A batch that has been taken from the buffer, and whose records are not all handled yet. Its slices are decoded as the
+ * handler reaches them, and forgotten afterwards. So messages die young, when the garbage collector needs no time for them.
+ */
+export class OpenBatch {
+  /** The number of messages in the whole batch. */
+  readonly size: number
+  /** With `eachBatch`, all its messages at once. */
+  whole: Batch | null = null
+  /** The messages of the current slice, and the index of the first that is not handled yet. */
+  private messages: Batch['messages'] = []
+  private index = 0
+
+  private constructor(
+    /** The slices after the current one. */
+    private readonly slices: CachedSlice[],
+    /** The size and offsets of the part of the batch that is not handled yet. */
+    public rest: BatchSummary,
+    /** Where the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
+    public startOffset: bigint,
+  ) {
+    this.size = rest.size
+  }
+
+  /** Decodes the slices that the batch's summary depends on: those at both ends, and those of an unknown size. */
+  static async of(
+    slices: CachedSlice[],
+    startOffset: bigint,
+    { partition, nextOffset, highWatermark }: Pick<BatchSummary, 'partition' | 'nextOffset' | 'highWatermark'>,
+  ): Promise<OpenBatch> {
+    let size = 0
+    let first: string | undefined
+    let last: string | undefined
+    for (const slice of slices) {
+      size += slice.size ?? (await slice.decode()).messages.length
+      first ??= (await slice.decode()).messagesWithinOffset[0]?.offset
+    }
+    for (let i = slices.length - 1; i >= 0 && last === undefined; i--)
+      last = (await slices[i]!.decode()).messagesWithinOffset.at(-1)?.offset
+    const firstOffset = BigInt(first ?? startOffset)
+    const lastOffset = BigInt(last ?? nextOffset - 1n)
+    return new OpenBatch(slices, { partition, size, firstOffset, lastOffset, nextOffset, highWatermark }, startOffset)
+  }
+
+  /** The first message that is not handled yet; undefined at the end of a slice. */
+  get next(): Batch['messages'][number] | undefined {
+    return this.index < this.messages.length ? this.messages[this.index] : undefined
+  }
+
+  get needsSlice(): boolean {
+    return this.index === this.messages.length && this.slices.length > 0
+  }
+
+  get isAtEnd(): boolean {
+    return this.index === this.messages.length && this.slices.length === 0
+  }
+
+  /** Moves past `next`. `startOffset` is the offset after that message. */
+  advance(startOffset: bigint): void {
+    this.index++
+    this.startOffset = startOffset
+  }
+
+  /** Decodes slices until there is a `next` message, or the batch ends. After an error, each call throws it again. */
+  async decodeNext(): Promise<void> {
+    while (this.needsSlice) {
+      this.messages = (await this.slices[0]!.decode()).messages
+      this.index = 0
+      this.slices.shift()!.forget()
+    }
+  }
+}
