@@ -1,10 +1,12 @@
 /**
  * Measures throughput, CPU, latency and memory of a single consumer, with this package and with stock kafkajs.
  *
- *     npm run bench:consumer -- [--only ROW,ROW] [--runs 3] [--other-clients [--sides SIDE,SIDE]]
+ *     npm run bench:consumer -- [--only ROW,ROW] [--runs 3] [--backlogs | --other-clients [--sides SIDE,SIDE]]
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { percentile } from '../../test/support/figures'
+import { installNodeRelease, nodeReleases } from '../../test/support/node-releases'
 import { installNode, versions } from '../../test/support/other-clients'
 import { routesOf, startProxies } from '../../test/support/proxy'
 import { runMain } from '../../test/support/run-main'
@@ -12,16 +14,18 @@ import { type Broker, createTopic, ensureBacklog, sendRecord, startBroker, withT
 import { startChild } from '../live/child'
 import { compare, comparisonOptions, comparisonTable, inTurns, otherClientsOptions } from '../live/compare'
 import { type Cell, figure, medianAndRange, origin, select, table } from '../live/page'
-import { type Figures, type Row, rows, rowsOfAllClients, steady, units } from './rows'
+import { backlogRows, type Figures, type Row, rows, rowsOfAllClients, steady, units } from './rows'
 import type { ServiceCommands } from './service'
 import { allSides, type Client } from './sides'
 
-const parse = (args: string[]) => parseArgs({ args, options: { ...comparisonOptions, ...otherClientsOptions } }).values
+const parse = (args: string[]) =>
+  parseArgs({ args, options: { ...comparisonOptions, ...otherClientsOptions, backlogs: { type: 'boolean' } } }).values
 type Options = ReturnType<typeof parse>
 
 async function main(argv: string[]): Promise<number> {
   const options = parse(argv)
-  console.log(await (options['other-clients'] ? besideOtherClients : besideStock)(argv, options))
+  if (options.backlogs) console.log(await inBacklogs(argv, options))
+  else console.log(await (options['other-clients'] ? besideOtherClients : besideStock)(argv, options))
   return 0
 }
 
@@ -60,6 +64,31 @@ async function besideOtherClients(argv: string[], { only, runs, sides: names }: 
 @confluentinc/kafka-javascript ${versions.confluent}, @platformatic/kafka ${versions.platformatic}, kafka-ts ${versions.kafkaTs}.
 
 ${table([`median (range) of ${runs}`, ...Object.values(sides).map(({ title }) => title)], lines)}`
+}
+
+/** The rows with a backlog, on Node 24, beside the two fastest other clients. */
+async function inBacklogs(argv: string[], { only, runs }: Options): Promise<string> {
+  const chosen = select(backlogRows, only?.split(','))
+  const node = await installNodeRelease(nodeReleases[24])
+  const names = ['ours', 'platformatic-tuned', 'kafka-ts']
+  const clients: Record<string, Client> = {}
+  for (const name of names) clients[name] = await allSides[name]!.client()
+  const lines: Cell[][] = []
+  const broker = await warmBroker(chosen[0]![1])
+  for (const [name, row] of chosen) {
+    const results = await inTurns(name, names, Number(runs), side => measure(broker, row, clients[side]!, node))
+    for (const metric of ['recordsPerSecond', 'cpuPerRecord', 'peakMemory'] as const) {
+      const sides = names.map(side => results[side]!.map(run => run[metric]!))
+      const [ours, ...others] = sides.map(values => percentile(values, 0.5))
+      const best = metric === 'recordsPerSecond' ? Math.max(...others) : Math.min(...others)
+      const cells = sides.map(values => medianAndRange(values, figure))
+      lines.push([`\`${name}\`: ${units[metric]}`, ...cells, figure(ours! / best)])
+    }
+  }
+  return `${origin('bench:consumer', argv, nodeReleases[24])}
+@platformatic/kafka ${versions.platformatic}, kafka-ts ${versions.kafkaTs}.
+
+${table([`median (range) of ${runs}`, ...names.map(name => allSides[name]!.title), 'ratio to the better one'], lines)}`
 }
 
 async function warmBroker(row: Row): Promise<Broker> {

@@ -113,13 +113,18 @@ const backlog = (load: Backlog): Row => ({
   shows: ['recordsPerSecond', 'peakMemory'],
 })
 
-/** The rows of `--other-clients`. They set no option that only kafkajs has. */
-export const rowsOfAllClients: Record<string, Row> = {
+/** The rows of `--backlogs`. */
+export const backlogRows: Record<string, Row> = {
   backlog: { ...backlog(deep), shows: ['recordsPerSecond', 'cpuPerRecord', 'peakMemory'] },
   json: backlog(json),
   'json-unbatched': backlog({ ...json, topic: 'json-unbatched', records: 180_000, recordsPerBatch: 1 }),
   'json-gzip': backlog(gzip),
   batches: { ...backlog(deep), eachBatch: true, shows: ['recordsPerSecond'] },
+}
+
+/** The rows of `--other-clients`. They set no option that only kafkajs has. */
+export const rowsOfAllClients: Record<string, Row> = {
+  ...backlogRows,
   steady: { load: 'steady', shows: ['coreShare', 'p99Wait'] },
   'low-traffic': lowTraffic(),
   // Most of the work of these fetches is done for each partition, and that code is optimized after fewer fetches.
