@@ -23,5 +23,7 @@ export const flags = { logAppendTime: 0x08, transactional: 0x10, control: 0x20 }
 
 export const isLegacy = (batches: Buffer): boolean => batches[batchAt.magic] !== 2
 
+export const endOfBatch = (view: DataView, at: number): number => at + batchAt.body + view.getInt32(at + batchAt.length)
+
 /** A DataView reads integers faster than a Buffer does. */
 export const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -1,7 +1,7 @@
 import { deflateSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import { timers, yieldToEventLoop } from '../../support/timing'
-import { budgetMs, codecLookup, maxInflatedBytes } from './codecs'
+import { budgetMs, codecLookup, decompressNext, maxInflatedBytes } from './codecs'
 import { isTransferable } from './testing/transfer'
 
 const compression = require('kafkajs/src/protocol/message/compression')
@@ -12,8 +12,13 @@ const stock = { Codecs: { ...Codecs }, gzip: { ...gzip } }
 const records = Buffer.from('some records '.repeat(20))
 const zipped = gzipSync(records)
 
-/** Returns a Buffer if the main thread has inflated the bytes, and otherwise the promise of the codec. */
-const decompress = (bytes: Buffer) => codecLookup({ compression, gzip })(Types.GZIP)!.decompress(bytes)
+const decompressAll = (first: Buffer, ...following: Buffer[]) => {
+  const batchOf = (bytes: Buffer) => ({ attributes: Types.GZIP, bytes })
+  return decompressNext(batchOf(first), following.map(batchOf), codecLookup({ compression, gzip }))
+}
+const decompress = async (bytes: Buffer) => (await decompressAll(bytes))[0]!
+/** The thread pool gets one batch at a time. */
+const isOnMainThread = async () => (await decompressAll(zipped, zipped)).length === 2
 
 let time = 0
 beforeEach(async () => {
@@ -27,21 +32,27 @@ afterEach(() => {
 })
 
 test('all partitions together inflate on the main thread for one budget in each iteration of the event loop', async () => {
-  expect(decompress(zipped)).toEqual(records)
+  expect(await isOnMainThread()).toBe(true)
   time += budgetMs - 1
-  expect(decompress(zipped)).toEqual(records)
+  expect(await isOnMainThread()).toBe(true)
   time += 1
-  await expect(decompress(zipped)).resolves.toEqual(records)
+  expect(await isOnMainThread()).toBe(false)
   await yieldToEventLoop()
-  expect(decompress(zipped)).toEqual(records)
+  expect(await isOnMainThread()).toBe(true)
+})
+
+test('small batches are inflated together, as many as fit', async () => {
+  const all = [1, 2, 3].map(byte => Buffer.alloc(maxInflatedBytes / 2 - byte, byte))
+  const inflated = await decompressAll(zipped, ...[Buffer.from('x'), ...all].map(bytes => gzipSync(bytes)))
+  expect(inflated.map(String)).toEqual([records, 'x', all[0]].map(String))
 })
 
 test.each([8, 64])(
   "with a buffer pool of %i KiB, a handler can transfer a small batch to a worker if it can with kafkajs' codec",
   async kib => {
     jest.replaceProperty(Buffer, 'poolSize', kib * 1024)
-    const [first, second] = [decompress(zipped) as Buffer, decompress(zipped) as Buffer]
-    expect(isTransferable(first)).toBe(isTransferable(await gzip.decompress(zipped)))
+    const [first, second] = await decompressAll(zipped, zipped)
+    expect(isTransferable(first!)).toBe(isTransferable(await gzip.decompress(zipped)))
     expect(second).toEqual(records)
   },
 )
@@ -58,8 +69,13 @@ test("damaged or unusual gzip gives the same bytes or the same error as with kaf
   const unusual = [gzipSync(''), deflateSync(records), Buffer.concat([zipped, Buffer.alloc(8)])]
   const cutOff = [...zipped.keys()].map(at => zipped.subarray(0, at + 1))
   const flipped = [...zipped].map((byte, at) => Buffer.from(zipped).fill(byte ^ 1, at, at + 1))
-  for (const bytes of [...unusual, ...cutOff, ...flipped])
-    expect(await outcome(decompress(bytes))).toEqual(await outcome(gzip.decompress(bytes)))
+  for (const bytes of [...unusual, ...cutOff, ...flipped]) {
+    const expected = await outcome(gzip.decompress(bytes))
+    expect(await outcome(decompress(bytes))).toEqual(expected)
+    expect(await outcome(decompressAll(bytes, zipped).then(([first]) => first))).toEqual(expected)
+    const inflated = await decompressAll(zipped, bytes, zipped)
+    expect(inflated).toEqual([records, expected, records].slice(0, inflated.length))
+  }
 })
 
 test.each(['GZIP', 'Snappy', 'LZ4', 'ZSTD'])('a codec that the service has registered for %s is used', name => {
@@ -67,8 +83,8 @@ test.each(['GZIP', 'Snappy', 'LZ4', 'ZSTD'])('a codec that the service has regis
   const codec = { ...gzip }
   Codecs[Types[name]] = () => codec
   codecOf(Types.GZIP)
-  expect(codecOf(Types[name])).toBe(codec)
-  expect(codecOf(Types.None)).toBeNull()
+  expect(codecOf(Types[name]).codec).toBe(codec)
+  expect(codecOf(Types.None).codec).toBeNull()
 })
 
 test("a patch of kafkajs' own gzip codec is called", async () => {

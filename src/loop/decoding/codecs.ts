@@ -1,4 +1,4 @@
-import { constants, gunzipSync } from 'node:zlib'
+import { constants, type Gunzip, gunzipSync } from 'node:zlib'
 import type { Codec, Modules } from '../../kafkajs/internals'
 import { now, timers } from '../../support/timing'
 
@@ -8,32 +8,60 @@ const gzipType = 1
 /** The source of the method in kafkajs' own gzip codec, without white space and semicolons. */
 const stockDecompress = 'asyncdecompress(buffer){returnawaitunzip(buffer)}'
 
-/** The largest batch that the main thread inflates, by its inflated size. Inflating it takes about a millisecond. */
+/** The most that the main thread inflates at once, by the inflated size. That takes about a millisecond. */
 export const maxInflatedBytes = 256 * 1024
-/** For how long the main thread may inflate batches in one iteration of the event loop. */
-export const budgetMs = 4
+/**
+ * For how long the main thread may inflate batches in one iteration of the event loop. `eachMessage` yields a little
+ * sooner, so a single worker never runs out of this time.
+ */
+export const budgetMs = 6
 
 /** When the current `budgetMs` ends. All partitions and consumers share it, because they share the event loop. */
 let budgetEndsAt: number | undefined
 
+/** A record batch's attributes, and its records as they are stored. */
+export interface StoredBatch {
+  readonly attributes: number
+  readonly bytes: Buffer
+}
+
+export const isCompressed = (attributes: number): boolean => (attributes & codecBits) !== 0
+
 /**
- * Returns a function that finds the codec for a batch's attributes, among the codecs that are registered in kafkajs. Do
- * not keep the function for long: it caches the gzip codec, which an application may replace at any time. The codec is
- * cached because kafkajs calls `require()` in each lookup.
+ * Decompresses the first of these consecutive batches, and perhaps the next ones too, with the codecs that are
+ * registered in kafkajs.
  *
  * kafkajs' own gzip codec sends each batch to the thread pool, which for a small batch costs more than inflating it. So
  * small batches are inflated on the main thread, and kafkajs' codec gets only the others.
  */
-export function codecLookup({ compression, gzip }: Pick<Modules, 'compression' | 'gzip'>) {
-  let fasterGzip: Codec | undefined
-  return (attributes: number): Codec | null => {
-    if (fasterGzip && (attributes & codecBits) === gzipType) return fasterGzip
+export async function decompressNext(
+  first: StoredBatch,
+  following: Iterable<StoredBatch>,
+  codecOf: CodecLookup,
+): Promise<Buffer[]> {
+  const { codec, isStockGzip } = codecOf(first.attributes)
+  const inflated = isStockGzip && hasBudget() ? inflateTogether(first, following) : undefined
+  return inflated ?? [codec ? await codec.decompress(first.bytes) : first.bytes]
+}
+
+type CodecLookup = (attributes: number) => { codec: Codec | null; isStockGzip: boolean }
+
+/**
+ * Returns a function that finds the codec for a batch's attributes. Do not keep the function for long: it caches the
+ * gzip codec, which an application may replace at any time. kafkajs calls `require()` in each lookup.
+ */
+export function codecLookup({ compression, gzip }: Pick<Modules, 'compression' | 'gzip'>): CodecLookup {
+  let stockGzip: ReturnType<CodecLookup> | undefined
+  return attributes => {
+    if (stockGzip && isGzip(attributes)) return stockGzip
     const codec = compression.lookupCodecByAttributes(attributes)
-    if (!codec || codec !== gzip || isPatched(codec)) return codec
-    fasterGzip = { decompress: bytes => inflateOnMainThread(bytes) ?? codec.decompress(bytes) }
-    return fasterGzip
+    if (!codec || codec !== gzip || isPatched(codec)) return { codec, isStockGzip: false }
+    stockGzip = { codec, isStockGzip: true }
+    return stockGzip
   }
 }
+
+const isGzip = (attributes: number) => (attributes & codecBits) === gzipType
 
 /**
  * Whether the application has patched kafkajs' gzip codec. This compares source code, because nothing else reveals a
@@ -41,27 +69,49 @@ export function codecLookup({ compression, gzip }: Pick<Modules, 'compression' |
  */
 const isPatched = (gzip: Codec) => String(gzip.decompress).replace(/[\s;]/g, '') !== stockDecompress
 
-/** Returns undefined if the budget is used up, or if the batch is large or anything but plain, intact gzip. */
-function inflateOnMainThread(bytes: Buffer): Buffer | undefined {
-  if (!hasBudget()) return undefined
+/** gzip ends with the inflated size. If that is untrue, `inflateExactly` notices. */
+const inflatedSize = ({ attributes, bytes }: StoredBatch) =>
+  isGzip(attributes) && bytes.length > 4 ? bytes.readUInt32LE(bytes.length - 4) : Number.POSITIVE_INFINITY
+
+/**
+ * Inflates as many batches as fit into `maxInflatedBytes`. Setting zlib up takes longer than inflating a small batch,
+ * so they are joined into one gzip file of several members. Returns undefined if the first batch is large, or if any is
+ * not plain, intact gzip. kafkajs' codec then either reads the first, or rejects with the same error as in stock kafkajs.
+ */
+function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): Buffer[] | undefined {
+  const batches = [first]
+  let size = inflatedSize(first)
+  if (size > maxInflatedBytes) return undefined
+  for (const batch of following) {
+    if (size + inflatedSize(batch) > maxInflatedBytes) break
+    size += inflatedSize(batch)
+    batches.push(batch)
+  }
+  const inflated = inflateExactly(Buffer.concat(batches.map(({ bytes }) => bytes)), size)
+  if (!inflated) return undefined
+  // As in kafkajs, each batch gets memory of its own, which a handler can transfer to a worker. But if Node's shared
+  // pool is so large that it holds zlib's default chunks, it may hold these too.
+  const allocate = constants.Z_DEFAULT_CHUNK < Buffer.poolSize >>> 1 ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
+  let at = 0
+  return batches.map(batch => {
+    const records = allocate(inflatedSize(batch))
+    at += inflated.copy(records, 0, at)
+    return records
+  })
+}
+
+/** Returns undefined unless zlib reads all the bytes, and makes `size` bytes of them. */
+function inflateExactly(bytes: Buffer, size: number): Buffer | undefined {
   try {
-    // gzip ends with the inflated size. If that is untrue, `maxOutputLength` stops zlib.
-    const size = bytes.readUInt32LE(bytes.length - 4)
-    if (size > maxInflatedBytes) return undefined
-    // The records keep zlib's whole chunk in memory. Without a spare byte in it, zlib would allocate a second one.
-    const chunkSize = Math.max(size + 1, leastChunkSize())
-    return gunzipSync(bytes, { chunkSize, maxOutputLength: chunkSize })
+    // Without a spare byte in its chunk, zlib would allocate a second one.
+    const chunkSize = Math.max(size + 1, constants.Z_MIN_CHUNK)
+    const result: unknown = gunzipSync(bytes, { chunkSize, maxOutputLength: chunkSize, info: true })
+    const { buffer, engine } = result as { buffer: Buffer; engine: Gunzip }
+    return buffer.length === size && engine.bytesWritten === bytes.length ? buffer : undefined
   } catch {
-    // Leave the batch to kafkajs' codec, which either reads it or rejects with the same error as in stock kafkajs.
     return undefined
   }
 }
-
-/**
- * Node takes a chunk below half of `Buffer.poolSize` from its shared pool, and a handler cannot transfer pooled memory to
- * a worker. kafkajs' chunks have zlib's default size. If the pool is so large that it holds those, it may hold ours too.
- */
-const leastChunkSize = () => Math.max(constants.Z_MIN_CHUNK, Math.min(Buffer.poolSize >>> 1, constants.Z_DEFAULT_CHUNK))
 
 function hasBudget(): boolean {
   if (budgetEndsAt === undefined) {

@@ -1,6 +1,6 @@
 import type { DecodedMessage, Modules } from '../../kafkajs/internals'
-import { batchAt, flags, isLegacy, viewOf } from './batch-format'
-import { codecLookup } from './codecs'
+import { batchAt, endOfBatch, flags, isLegacy, viewOf } from './batch-format'
+import { codecLookup, decompressNext, isCompressed, type StoredBatch } from './codecs'
 import { Decimals, type Int64, int64At, sum } from './int64'
 import { RecordReader } from './record-reader'
 
@@ -28,16 +28,17 @@ export async function decodeRecords(
   const codecOf = codecLookup(modules)
   const view = viewOf(bytes)
   const plain = new RecordReader(bytes)
+  /** The records of the next batches, if they were decompressed together with an earlier one. */
+  let ahead: Buffer[] = []
   for (let at = 0, end = 0; at < bytes.length; at = end) {
     const start = at + batchAt.records
-    end = at + batchAt.body + view.getInt32(at + batchAt.length)
+    end = endOfBatch(view, at)
     if (end < start) throw damaged(partition, view, at, 'it is shorter than its header')
-    const codec = codecOf(view.getInt16(at + batchAt.attributes))
+    const attributes = view.getInt16(at + batchAt.attributes)
     // A batch that compaction has emptied is only a header.
-    const reader =
-      codec && end > start
-        ? new RecordReader(await codec.decompress(bytes.subarray(start, end)))
-        : plain.within(start, end)
+    if (ahead.length === 0 && isCompressed(attributes) && end > start)
+      ahead = await decompressNext({ attributes, bytes: bytes.subarray(start, end) }, batchesFrom(end, bytes), codecOf)
+    const reader = ahead.length > 0 ? new RecordReader(ahead.shift()!) : plain.within(start, end)
     try {
       readRecords(reader, view, at, messages)
     } catch (error) {
@@ -45,6 +46,17 @@ export async function decodeRecords(
     }
   }
   return messages
+}
+
+/** The batches from `at` on, up to one that has no records. */
+function* batchesFrom(at: number, bytes: Buffer): Iterable<StoredBatch> {
+  const view = viewOf(bytes)
+  while (at < bytes.length) {
+    const end = endOfBatch(view, at)
+    if (end <= at + batchAt.records) return
+    yield { attributes: view.getInt16(at + batchAt.attributes), bytes: bytes.subarray(at + batchAt.records, end) }
+    at = end
+  }
 }
 
 const damaged = (partition: string, view: DataView, at: number, reason: string) =>

@@ -2,7 +2,7 @@ import type { FetchedPartition } from '../../cluster/requests'
 import type { DecodedMessage } from '../../kafkajs/internals'
 import type { Slice } from '../records/service'
 import { abortedBatches } from './aborted'
-import { batchAt, flags, isLegacy, viewOf } from './batch-format'
+import { batchAt, endOfBatch, flags, isLegacy, viewOf } from './batch-format'
 import { int64At } from './int64'
 
 /** What the headers of a slice's record batches tell. */
@@ -44,7 +44,7 @@ export function sliceRecords(
     const start = at
     const headers: Headers = { size: 0 }
     for (let total = 0; total < minRecords && at < records.length; ) {
-      const end = at + batchAt.body + view.getInt32(at + batchAt.length)
+      const end = endOfBatch(view, at)
       // This batch is damaged, and the decoder will say so.
       if (end < at + batchAt.records) return [...slices, sliceOf(records.subarray(start), { size: null })]
       const count = view.getInt32(at + batchAt.count)
