@@ -56,8 +56,8 @@ test('a new group seeks to a timestamp in onPartitionsAssigned, and skips nothin
   }
 
   try {
-    // The first pod's call lasts until the second pod has taken partitions over, and has looked up their offsets.
-    await startPod('first', () => until('that the second pod has looked up its start', () => calls.has('second')))
+    // The first pod's call lasts beyond the round that revokes half of its partitions.
+    await startPod('first', () => until('that the second pod has joined', () => stableMembers(admin, groupId, 2)))
     await until('that the first pod has looked up its start', () => calls.has('first'))
     await startPod('second')
     await until('that each pod has two partitions', async () => {

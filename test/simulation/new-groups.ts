@@ -1,5 +1,5 @@
 // Prints the table in docs/maintainers/offsets.md of new groups that skip records. It takes too long for the suite,
-// which has a few of these groups in differential/scripts/limits.ts.
+// which has a few of these groups in differential/scripts/first-commits.ts.
 import markdownTable from 'markdown-table'
 import { root } from '../support/root'
 import { sum } from './differential/helpers'
