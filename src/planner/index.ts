@@ -94,6 +94,6 @@ function* planStickily(request: PlanRequest): Work<NumberedPlan> {
 }
 
 function* planWithoutHandOvers(input: Input, evenTopics: boolean): Work<Outcome> {
-  const { owners, evened } = yield* planSticky(input, evenTopics)
-  return { group: input.group, claims: input.claims, racks: input.racks, owners, evened: () => evened }
+  const { owners, evened, limitReached } = yield* planSticky(input, evenTopics)
+  return { ...input, owners, evened: () => evened, limitReached }
 }

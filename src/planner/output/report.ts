@@ -18,6 +18,8 @@ export interface Outcome extends Input {
    * answer can require planning the group a second time.
    */
   readonly evened?: () => readonly string[]
+  /** Whether the search for the most even spread was cut short. */
+  readonly limitReached?: boolean
 }
 
 /** The state of the hand-overs in a plan. Members are indexes into `NumberedGroup.members`. */
@@ -39,7 +41,7 @@ interface HandOvers {
  * gives the plan's own moves as `minimumMoves`, instead of estimating that number.
  */
 export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean): Work<PlanReport> {
-  const { group, claims, racks, owners: plan, handOvers } = outcome
+  const { group, claims, racks, owners: plan, handOvers, limitReached } = outcome
   const { members, start } = group
   const before = new Int32Array(members.length)
   const after = new Int32Array(members.length)
@@ -82,7 +84,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
     minimumMoves: isOptimal ? moved + withheld : plan.length - mostKept(before, after),
     balance: underWay?.balance ?? rangeOf(group, after),
     balanceBefore: rangeOf(group, before),
-    spread: { sumOfSquares, proven: isSpreadOptimal },
+    spread: limitReached ? { sumOfSquares, proven: false, limitReached } : { sumOfSquares, proven: isSpreadOptimal },
     rackMismatches,
     rejectedClaims: claims.rejected,
     missingTopics: group.missingTopics,

@@ -99,7 +99,7 @@ export function unfold(units: Outcome, { group, claims, racks }: Input, together
   const withholding = { ...claims, holder: byPartition(holders), ownerMustWait: claims.ownerMustWait.map(() => 1) }
   const handOvers = units.handOvers && { ...units.handOvers, target: byPartition(units.handOvers.target) }
   const evened = () => units.evened?.().flatMap(topic => together.get(topic) ?? topic) ?? []
-  return { group, claims: withholding, racks, owners, handOvers, evened }
+  return { group, claims: withholding, racks, owners, handOvers, evened, limitReached: units.limitReached === true }
 }
 
 /**

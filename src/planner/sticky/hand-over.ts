@@ -57,7 +57,8 @@ export function* planHandOvers({ group, claims, racks }: Input, evenTopics: bool
     const unannounced = { ...group, members: members.map(({ incoming, ...member }) => member) }
     return runAtOnce(planHandOvers({ group: unannounced, claims, racks }, true)).evened!()
   }
-  return { group, claims, racks, owners, evened, handOvers: isPlain ? undefined : { target, waiting, leaving } }
+  const handOvers = isPlain ? undefined : { target, waiting, leaving }
+  return { group, claims, racks, owners, evened, handOvers, limitReached: sticky.limitReached }
 }
 
 /**

@@ -1,10 +1,15 @@
 import { expect, test } from '@jest/globals'
 import { plan } from '../../index'
+import { numberGroup } from '../../input/numbered-group'
 import { group } from '../../testing/notation'
 import { times } from '../../testing/random-requests'
 import { runAtOnce } from '../../work'
 import { costsFor, evenCostsFor } from './costs'
+import { makeGrid } from './grid'
+import { LatentEdges } from './latent-edges'
 import { MinCostFlow, staysExact } from './min-cost-flow'
+import { Network } from './network'
+import { readShares } from './shares'
 
 const million = 1_000_000
 
@@ -22,12 +27,14 @@ test.each([1, 1000, 100_000, 200_000, million])('both flows are exact for a mill
 })
 
 test('the solver throws rather than compute with rounded prices', () => {
-  const network = new MinCostFlow(3, 2)
-  network.setSurplus(0, 1)
-  network.setSurplus(2, -1)
-  network.addEdge(0, { owned: 0, other: 2 ** 53, slope: 0 }, 0, 1)
-  network.addEdge(1, { owned: 0, other: 1, slope: 0 }, 1, 2)
-  expect(() => runAtOnce(network.solve())).toThrow(/exact/)
+  const network = new Network(3, 2)
+  network.surplus.set([1, 0, -1])
+  network.addEdge(0, 1, { owned: 0, other: 2 ** 53, slope: 0 }, 0, 0)
+  network.addEdge(1, 2, { owned: 0, other: 1, slope: 0 }, 0, 0)
+  const grid = makeGrid(numberGroup({ topics: {}, members: [] }), undefined)
+  const shares = runAtOnce(readShares(grid, new Int32Array()))
+  const none = new LatentEdges(grid, shares, { topicOf: grid.topic, costs: [0, 0], mayUse: () => false, addEdges() {} })
+  expect(() => runAtOnce(new MinCostFlow(network, none).solve())).toThrow(/exact/)
 })
 
 test('a million partitions in racks are evened out with the fewest mismatches and moves', () => {

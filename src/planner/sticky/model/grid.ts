@@ -18,41 +18,60 @@ export interface Grid {
   readonly topic: Int32Array
   /** For each class of interchangeable members, the ascending indexes of those members in `NumberedGroup.members`. */
   readonly members: readonly (readonly number[])[]
+  /** For each class, its rack, as the index of the first member in that rack. 0 if racks do not count. */
+  readonly rack: readonly number[]
   /** Class `c` has the cells `first[c]` to `first[c + 1] - 1`: one for each row that it subscribes to, in order. */
   readonly first: Int32Array
-  /** Cell `i` stands for the partitions of `row[i]` together with the members of `class[i]`. */
+  /** For each cell, its row. */
   readonly row: Int32Array
-  readonly class: Int32Array
   /** For each cell, 1 if the members of its class have a rack, and the partitions of its row have no replica there. */
   readonly offRack: Uint8Array
-  /** For each row of partitions, the indexes of its cells: one for each class of members that subscribes to the row. */
-  readonly cellsOf: readonly (readonly number[])[]
+  /** The cells and their classes, row after row. Row `r` has the entries `start[r]` to `start[r + 1] - 1`. */
+  readonly byRow: { readonly start: Int32Array; readonly cell: Int32Array; readonly class: Int32Array }
 }
 
 export function makeGrid(group: NumberedGroup, racks: Racks | undefined): Grid {
   const classes = racks ? group.classes.flatMap(each => splitByRack(each, racks)) : group.classes
-  const { partitions, start, topic, ofTopic } = racks ? splitTopics(group, racks) : wholeTopics(group)
+  const rows = racks ? splitTopics(group, racks) : wholeTopics(group)
+  const { partitions, start, topic, ofTopic } = rows
   const first = new Int32Array(classes.length + 1)
   classes.forEach(({ topics }, c) => {
     first[c + 1] = topics.reduce((rows, t) => rows + ofTopic[t + 1]! - ofTopic[t]!, first[c]!)
   })
   const row = new Int32Array(first.at(-1)!)
-  const classOf = new Int32Array(row.length)
   const offRack = new Uint8Array(row.length)
-  const cellsOf = Array.from(topic, (): number[] => [])
-  classes.forEach(({ topics, members }, c) => {
-    let cell = first[c]!
-    topics.forEach(t => {
-      for (let r = ofTopic[t]!; r < ofTopic[t + 1]!; r++, cell++) {
-        cellsOf[r]!.push(cell)
-        row[cell] = r
-        classOf[cell] = c
-        if (racks && isOffRack(racks, members[0]!, partitions[start[r]!]!)) offRack[cell] = 1
-      }
-    })
-  })
   const members = classes.map(each => each.members)
-  return { partitions, start, topic, members, first, row, class: classOf, offRack, cellsOf }
+  const rack = members.map(([m]) => (racks ? racks.rackOf.indexOf(racks.rackOf[m!]!) : 0))
+  const offRackRows: Uint8Array[] = []
+  classes.forEach(({ topics }, c) => {
+    let cell = first[c]!
+    const isRowOffRack = racks && (offRackRows[rack[c]!] ??= findOffRackRows(rows, racks, rack[c]!))
+    for (let i = 0; i < topics.length; i++)
+      for (let r = ofTopic[topics[i]!]!; r < ofTopic[topics[i]! + 1]!; r++, cell++) {
+        row[cell] = r
+        if (isRowOffRack) offRack[cell] = isRowOffRack[r]!
+      }
+  })
+  return { partitions, start, topic, members, rack, first, row, offRack, byRow: listByRow(first, row, topic.length) }
+}
+
+const findOffRackRows = ({ partitions, start, topic }: Rows, racks: Racks, m: number) =>
+  Uint8Array.from(topic, (_, r) => Number(isOffRack(racks, m, partitions[start[r]!]!)))
+
+function listByRow(first: Int32Array, row: Int32Array, rows: number): Grid['byRow'] {
+  // While the lists are filled, `start[r + 1]` is the next free entry of row `r`. It ends as the start of the next row.
+  const start = new Int32Array(rows + 2)
+  for (let i = 0; i < row.length; i++) start[row[i]! + 2]!++
+  for (let r = 2; r < start.length; r++) start[r]! += start[r - 1]!
+  const cell = new Int32Array(row.length)
+  const classOf = new Int32Array(row.length)
+  for (let i = 0, c = 0; i < row.length; i++) {
+    while (i === first[c + 1]) c++
+    const entry = start[row[i]! + 1]!++
+    cell[entry] = i
+    classOf[entry] = c
+  }
+  return { start, cell, class: classOf }
 }
 
 function splitByRack({ topics, members }: Class, { rackOf }: Racks): Class[] {

@@ -1,7 +1,9 @@
 import { forEach, type Work } from '../../work'
 import { type EvenCosts, evenCostsFor } from '../model/costs'
 import type { Grid } from '../model/grid'
-import { type EdgeCost, MinCostFlow } from '../model/min-cost-flow'
+import { LatentEdges, type Portions } from '../model/latent-edges'
+import { MinCostFlow } from '../model/min-cost-flow'
+import { type EdgeCost, Network } from '../model/network'
 import type { Shares } from '../model/shares'
 
 /**
@@ -19,10 +21,7 @@ export function* evenCounts(
   revoking: ReadonlySet<number>,
 ): Work<Int32Array> {
   const topics = divideTopics(grid, members.length)
-  const network = new EvenNetwork(grid, shares, members, topics, revoking)
-  yield* forEach(topics, topic => (isSplit(topic) ? network.addSplitTopic(topic) : network.addWholeTopic(topic)))
-  network.addMembers(topics.reduce((sum, { extras }) => sum + extras, 0))
-  return yield* network.solve()
+  return yield* new EvenNetwork(grid, shares, topics, revoking).solve(members)
 }
 
 /** Each member gets `quotient` partitions of a topic, and `extras` of the members get one more. */
@@ -47,7 +46,7 @@ function divideTopics({ topic, start }: Grid, members: number): Topic[] {
 }
 
 /**
- * Returns an edge cost that also acts as a capacity: the first `count` partitions (see `EvenNetwork.addEdge`) cost
+ * Returns an edge cost that also acts as a capacity: the first `count` partitions (see `Network.addEdge`) cost
  * `cost` each, and any further partition costs Infinity.
  */
 const limited = (cost: number): EdgeCost => ({ owned: cost, other: Number.POSITIVE_INFINITY, slope: 0 })
@@ -78,15 +77,14 @@ const ratesFrom = (base: number, { move, keepRevoked }: EvenCosts) => ({
  * The first limit of 1 lets a member have at most one extra of each topic, which makes the topics even. The second
  * limit makes the totals even. Only the edges that leave a row have a cost, so the cheapest flow is the best plan.
  */
-class EvenNetwork {
-  private readonly solver: MinCostFlow
+class EvenNetwork implements Portions {
+  readonly topicOf: Int32Array
+  readonly costs: Portions['costs']
   /** The nodes are, in order: rows, members, the hub, portions. */
+  private readonly network: Network
+  private readonly latent: LatentEdges
   private readonly firstMember: number
   private readonly hub: number
-  private nextPortion: number
-  private nextEdge = 0
-  /** For each edge that leaves a row, the entry of `counts` to which its flow is added. -1 for the other edges. */
-  private readonly shareOfEdge: Int32Array
   /** For each entry of `Shares.own`: how many partitions the member gets, and how many it is revoking already. */
   private readonly counts: Int32Array
   private readonly revoking: Int32Array
@@ -96,91 +94,91 @@ class EvenNetwork {
   constructor(
     private readonly grid: Grid,
     private readonly shares: Shares,
-    private readonly members: readonly number[],
-    topics: readonly Topic[],
+    private readonly topics: readonly Topic[],
     revoking: ReadonlySet<number>,
   ) {
     const rows = grid.topic.length
-    const portions = topics.filter(isSplit).length * members.length
-    const mostEdges = shares.own.length + revoking.size + portions + members.length
     this.firstMember = rows
-    this.hub = rows + members.length
-    this.nextPortion = this.hub + 1
-    this.solver = new MinCostFlow(this.nextPortion + portions, mostEdges)
-    this.shareOfEdge = new Int32Array(mostEdges)
+    this.hub = rows + shares.firstShare.length
+    this.network = new Network(this.hub + 1, Math.min(shares.own.length, 2 * grid.partitions.length) + this.hub)
     this.counts = new Int32Array(shares.own.length)
     this.revoking = new Int32Array(shares.own.length)
     for (const p of revoking) this.revoking[shares.ofOwner[p]!]!++
     const costs = evenCostsFor(rows, revoking.size)
     this.rates = [ratesFrom(0, costs), ratesFrom(costs.offRack, costs)]
+    this.topicOf = grid.topic
+    this.costs = [costs.move, costs.offRack + costs.move]
+    this.latent = new LatentEdges(grid, shares, this)
   }
 
-  /** Adds a topic that racks have split into several rows, with the edges row → portion → member. */
-  addSplitTopic({ rows, quotient, extras }: Topic): void {
-    const { grid, shares, revoking } = this
-    for (const row of rows) this.solver.setSurplus(row, grid.start[row + 1]! - grid.start[row]!)
-    this.members.forEach((m, i) => {
-      const portion = this.nextPortion++
-      this.solver.setSurplus(portion, -quotient)
-      for (const row of rows) {
-        const share = shares.firstShare[m]! + row
-        const { keptThenMoved, keptThoughRevoked } = this.ratesOf(row, m)
-        this.addEdge(row, portion, shares.own[share]! - revoking[share]!, keptThenMoved, share)
-        if (revoking[share]! > 0) this.addEdge(row, portion, revoking[share]!, keptThoughRevoked, share)
-      }
-      if (extras > 0) this.addEdge(portion, this.firstMember + i, 1, free)
+  *solve(members: readonly number[]): Work<Int32Array> {
+    const { grid, network, latent, topics } = this
+    const extras = topics.reduce((sum, topic) => sum + topic.extras, 0)
+    network.surplus[this.hub] = -(extras % members.length)
+    yield* forEach(members, m => this.addMember(m, Math.floor(extras / members.length)))
+    grid.topic.forEach((t, r) => {
+      network.surplus[r] = isSplit(topics[t]!) ? grid.start[r + 1]! - grid.start[r]! : topics[t]!.extras
     })
+    yield* latent.build()
+    yield* new MinCostFlow(network, latent).solve()
+    network.addFlowTo(this.counts)
+    return this.counts
+  }
+
+  /** Opens the portions that a latent edge cannot stand for, and adds the edge member → hub. */
+  private addMember(m: number, extras: number): void {
+    const { grid, shares, topics } = this
+    const firstShare = shares.firstShare[m]!
+    const firstCell = grid.first[shares.classOf[m]!]!
+    for (let r = 0; r < grid.topic.length; r++) {
+      const topic = topics[grid.topic[r]!]!
+      const own = shares.own[firstShare + r]!
+      if (isSplit(topic)) {
+        if (topic.quotient > 0 || own > 0) this.latent.require(m, firstCell + r)
+        continue
+      }
+      if (topic.quotient > 0) this.counts[firstShare + r] = topic.quotient
+      if (topic.extras > 0 && own > topic.quotient) this.latent.require(m, firstCell + r)
+    }
+    this.network.surplus[this.firstMember + m] = -extras
+    this.network.addEdge(this.firstMember + m, this.hub, free, 1, 0)
+  }
+
+  mayUse(_: number, r: number): boolean {
+    return this.topics[this.grid.topic[r]!]!.extras > 0
+  }
+
+  addEdges(m: number, from: number, to: number): void {
+    const topic = this.topics[this.grid.topic[this.grid.row[from]!]!]!
+    if (isSplit(topic)) this.addSplitTopic(m, from, to, topic)
+    else this.addWholeTopic(m, from, topic)
+  }
+
+  /** Adds the edges row → portion → member, for a topic that racks have split into several rows. */
+  private addSplitTopic(m: number, from: number, to: number, { quotient, extras }: Topic): void {
+    const { grid, shares, network, revoking } = this
+    const portion = network.addNode(-quotient, 0)
+    for (let cell = from; cell < to; cell++) {
+      const row = grid.row[cell]!
+      const share = shares.firstShare[m]! + row
+      const { keptThenMoved, keptThoughRevoked } = this.rates[grid.offRack[cell]!]!
+      network.addEdge(row, portion, keptThenMoved, shares.own[share]! - revoking[share]!, 0, share)
+      if (revoking[share]! > 0) network.addEdge(row, portion, keptThoughRevoked, revoking[share]!, 0, share)
+    }
+    if (extras > 0) network.addEdge(portion, this.firstMember + m, free, 1, 0)
   }
 
   /**
-   * Adds a topic that has a single row. Every member takes its quotient from that row, so the solver only has to place
-   * the extras. The edges therefore go straight from the row to the members, without portions.
+   * Adds the edge for a topic that has a single row. Every member takes its quotient from that row, so the solver only
+   * has to place the extras. The edge therefore goes straight from the row to the member.
    */
-  addWholeTopic({ rows, quotient, extras }: Topic): void {
-    const { shares, revoking } = this
-    const row = rows[0]!
-    this.solver.setSurplus(row, extras)
-    this.members.forEach((m, i) => {
-      const share = shares.firstShare[m]! + row
-      this.counts[share] = quotient
-      if (extras === 0) return
-      const { kept, keptThoughRevoked, moved } = this.ratesOf(row, m)
-      const spare = shares.own[share]! - quotient
-      const cost = spare <= 0 ? moved : spare > revoking[share]! ? kept : keptThoughRevoked
-      this.addEdge(row, this.firstMember + i, 1, cost, share)
-    })
-  }
-
-  /** Adds the edges member → hub. `extras` is the number of extras of all topics together. */
-  addMembers(extras: number): void {
-    this.solver.setSurplus(this.hub, -(extras % this.members.length))
-    for (let member = this.firstMember; member < this.hub; member++) {
-      this.solver.setSurplus(member, -Math.floor(extras / this.members.length))
-      this.addEdge(member, this.hub, 1, free)
-    }
-  }
-
-  *solve(): Work<Int32Array> {
-    yield* this.solver.solve()
-    return this.readCounts()
-  }
-
-  private readCounts(): Int32Array {
-    const { counts, shareOfEdge, solver } = this
-    for (let edge = 0; edge < this.nextEdge; edge++)
-      if (shareOfEdge[edge]! >= 0) counts[shareOfEdge[edge]!]! += solver.flow[edge]!
-    return counts
-  }
-
-  private ratesOf(row: number, m: number) {
-    const { offRack, first } = this.grid
-    return this.rates[offRack[first[this.shares.classOf[m]!]! + row]!]!
-  }
-
-  /** The first `count` partitions on the edge cost `cost.owned`. */
-  private addEdge(from: number, to: number, count: number, cost: EdgeCost, share = -1): void {
-    const edge = this.nextEdge++
-    this.shareOfEdge[edge] = share
-    this.solver.addEdge(edge, cost, from, to, count)
+  private addWholeTopic(m: number, cell: number, { quotient }: Topic): void {
+    const { grid, shares, revoking } = this
+    const row = grid.row[cell]!
+    const share = shares.firstShare[m]! + row
+    const { kept, keptThoughRevoked, moved } = this.rates[grid.offRack[cell]!]!
+    const spare = shares.own[share]! - quotient
+    const cost = spare <= 0 ? moved : spare > revoking[share]! ? kept : keptThoughRevoked
+    this.network.addEdge(row, this.firstMember + m, cost, 1, 0, share)
   }
 }

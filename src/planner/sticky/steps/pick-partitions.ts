@@ -5,20 +5,19 @@ import type { Grid } from '../model/grid'
 import type { Shares } from '../model/shares'
 
 /**
- * Turns the planned counts into actual partitions. `counts` says how many partitions each member gets of each row (a
- * topic or part of one). Returns the member index for each partition.
+ * Turns the planned counts into actual partitions. `lacking` says how many partitions each member gets of each row (a
+ * topic or part of one), and is overwritten. Returns the member index for each partition.
  *
  * Members first keep the partitions that they owned, lowest ids first, up to their planned count. The remaining
  * partitions of each row are then given out in ascending order. Each goes to the member with the fewest partitions so
  * far, among the members that still lack a partition of that row. A tie goes to the smaller member id.
  */
-export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, owner: Int32Array): Work<Int32Array> {
-  const { partitions, start, cellsOf } = grid
+export function* pickPartitions(grid: Grid, shares: Shares, lacking: Int32Array, owner: Int32Array): Work<Int32Array> {
+  const { partitions, start, topic } = grid
   const { ofOwner } = shares
-  const lacking = counts.slice()
   const plan = new Int32Array(owner.length).fill(nobody)
   const load = new Int32Array(shares.firstShare.length)
-  yield* forEach(cellsOf, (_, r) => {
+  yield* forEach(topic, (_, r) => {
     for (let i = start[r]!; i < start[r + 1]!; i++) {
       const p = partitions[i]!
       const share = ofOwner[p]!
@@ -28,7 +27,7 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
       load[owner[p]!]!++
     }
   })
-  yield* forEach(cellsOf, (_, r) => {
+  yield* forEach(topic, (_, r) => {
     const sortKeys = sortKeysOfTakers(grid, shares, lacking, r, load)
     for (let i = start[r]!, next = 0; next < sortKeys.length; i++)
       if (plan[partitions[i]!] === nobody) plan[partitions[i]!] = sortKeys[next++]! % load.length
@@ -42,15 +41,13 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
  * numeric sort puts the member with the fewest partitions first, and `key % memberCount` gives the member.
  */
 function sortKeysOfTakers(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
-  const { cellsOf, class: classOf, first, members } = grid
+  const { byRow, first, members } = grid
   const sortKeys: number[] = []
-  const cells = cellsOf[r]!
   let last = 0
   let isInOrder = true
-  for (let i = 0; i < cells.length; i++) {
-    const cell = cells[i]!
-    const c = classOf[cell]!
-    const place = cell - first[c]!
+  for (let i = byRow.start[r]!; i < byRow.start[r + 1]!; i++) {
+    const c = byRow.class[i]!
+    const place = byRow.cell[i]! - first[c]!
     const classMembers = members[c]!
     for (let k = 0; k < classMembers.length; k++) {
       const m = classMembers[k]!

@@ -1,12 +1,12 @@
 import type { Grid } from '../../model/grid'
-import type { Levels } from '../levels'
+import type { Pools } from '../pools'
 
 /**
  * The topics from which `initialCounts` lets each class of members take partitions. A *candidate* is a pair of a class
  * and such a topic. (`Grid` defines class, row and cell.)
  *
  * A candidate has one cell for each row of the topic that the class may use. A class may use only the rows of its own
- * level (see `Levels`). If some of those rows have a replica in the class's rack, the class may use only these.
+ * pool (see `Pools`). If some of those rows have a replica in the class's rack, the class may use only these.
  */
 export interface Candidates {
   /** The candidates of member class `c` have the indexes `start[c]` to `start[c + 1] - 1`. */
@@ -21,7 +21,7 @@ export interface Candidates {
   readonly isOffRack: Uint8Array
 }
 
-export function findCandidates(grid: Grid, { ofClass, ofRow }: Levels, evenShare: Int32Array): Candidates {
+export function findCandidates(grid: Grid, { ofClass, ofRow }: Pools, evenShare: Int32Array): Candidates {
   const { row, topic, offRack, members } = grid
   const candidates: Candidates = {
     start: new Int32Array(members.length + 1),

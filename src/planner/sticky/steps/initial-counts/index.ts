@@ -3,6 +3,7 @@ import type { Costs } from '../../model/costs'
 import type { Grid } from '../../model/grid'
 import type { Shares } from '../../model/shares'
 import type { Levels } from '../levels'
+import type { Pools } from '../pools'
 import { findCandidates } from './candidates'
 import { MemberCounts } from './member-counts'
 
@@ -27,25 +28,27 @@ export interface InitialCounts {
  * member that owned more partitions, and then to the smaller member id.
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
-  const { cellsOf, start } = grid
+  const { topic, start } = grid
+  const { pools } = levels
   const { firstShare, classOf } = shares
-  const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
+  const surplus = topic.map((_, r) => start[r + 1]! - start[r]!)
   /**
-   * For each level, how many partitions are left to give out. Once every member of level n has been counted with n - 1
+   * For each pool, how many partitions are left to give out. Once every member of level n has been counted with n - 1
    * partitions, this is the number of members that get one extra.
    */
-  const extras = new Map<number, number>()
-  for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
-  const evenShare = findEvenShares(grid, levels)
-  const candidates = findCandidates(grid, levels, evenShare)
+  const extras = new Int32Array(pools.count)
+  for (let r = 0; r < surplus.length; r++) extras[pools.ofRow[r]!]! += surplus[r]!
+  const evenShare = findEvenShares(grid, pools)
+  const candidates = findCandidates(grid, pools, evenShare)
   yield
 
   const counts = new MemberCounts(grid, shares, candidates, surplus)
   const levelOf = (m: number) => levels.ofClass[classOf[m]!]!
+  const poolOf = (m: number) => pools.ofClass[classOf[m]!]!
   const members = [...firstShare.keys()].filter(m => levelOf(m) > 0)
   const owned = new Int32Array(firstShare.length)
   yield* forEach(members, m => {
-    add(extras, levelOf(m), 1 - levelOf(m))
+    extras[poolOf(m)]! -= levelOf(m) - 1
     owned[m] = counts.keepAll(m)
   })
 
@@ -59,9 +62,9 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
   members.sort((a, b) => price[a]! - price[b]! || owned[b]! - owned[a]! || a - b)
   const extra = new Uint8Array(firstShare.length)
   for (const m of members) {
-    if (extras.get(levelOf(m)) === 0) continue
+    if (extras[poolOf(m)] === 0) continue
     extra[m] = 1
-    add(extras, levelOf(m), -1)
+    extras[poolOf(m)]!--
   }
 
   const targetOf = (m: number) => levelOf(m) - 1 + extra[m]!
@@ -71,21 +74,19 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
   return { planned: counts.planned, surplus, extra, evenShare }
 }
 
-const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)
-
 /**
  * Returns, for each row, its topic's partition count divided by the number of members that can get the row. Those are
- * the subscribers that have the row's level (see `Levels`).
+ * the subscribers in the row's pool (see `Pools`).
  */
-function findEvenShares({ cellsOf, class: classOf, members, topic, start }: Grid, levels: Levels): Int32Array {
-  const sizes = new Int32Array(cellsOf.length)
+function findEvenShares({ byRow, members, topic, start }: Grid, pools: Pools): Int32Array {
+  const sizes = new Int32Array(topic.length)
   for (let r = 0; r < sizes.length; r++) sizes[topic[r]!]! += start[r + 1]! - start[r]!
-  return Int32Array.from(cellsOf, (cells, r) => {
+  return topic.map((t, r) => {
     let takers = 0
-    for (let i = 0; i < cells.length; i++) {
-      const c = classOf[cells[i]!]!
-      if (levels.ofClass[c] === levels.ofRow[r]) takers += members[c]!.length
+    for (let i = byRow.start[r]!; i < byRow.start[r + 1]!; i++) {
+      const c = byRow.class[i]!
+      if (pools.ofClass[c] === pools.ofRow[r]) takers += members[c]!.length
     }
-    return Math.floor(sizes[topic[r]!]! / takers)
+    return Math.floor(sizes[t]! / takers)
   })
 }

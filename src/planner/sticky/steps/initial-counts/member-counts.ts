@@ -188,11 +188,19 @@ export class MemberCounts {
     const { cells, first, topic } = this.candidates
     const { row } = this.grid
     let size = 0
+    let worst = Number.POSITIVE_INFINITY
     for (let i = from; i < to; i++) {
       if (this.countAt(next, i) === counts[i]) continue
       let left = own[i]! - counts[i]! - reserved[topic[i]!]!
       for (let k = first[i]!; k < first[i + 1]!; k++) left += surplus[row[cells[k]!]!]!
-      sortKeys[size++] = (2 ** 31 - left) * (to - from) + i - from
+      const key = (2 ** 31 - left) * (to - from) + i - from
+      if (key > worst) continue
+      sortKeys[size++] = key
+      if (size < 4 * missing + 64) continue
+      // Few of many topics are needed, so drop those that can no longer be picked, instead of sorting all.
+      sortKeys.subarray(0, size).sort()
+      size = missing
+      worst = sortKeys[missing - 1]!
     }
     sortKeys.subarray(0, size).sort()
     for (let k = 0; k < missing; k++) counts[from + (sortKeys[k]! % (to - from))]!++
