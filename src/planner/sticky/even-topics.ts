@@ -8,6 +8,10 @@ export const membersWithTopics = ({ classes }: NumberedGroup) =>
 /**
  * Returns the names of the uneven topics. A topic is uneven if `plan` gives one subscriber at least two more of its
  * partitions than another subscriber.
+ *
+ * Even totals are not enough. When a deploy adds a topic, the first new member is its only subscriber, and gets all of
+ * it. Later plans would find the totals even and leave it there, although it may carry most of the load. While
+ * subscriptions differ, only the totals are balanced, so the topic is evened out when the deploy ends.
  */
 export function* findUnevenTopics(group: NumberedGroup, plan: Int32Array): Work<string[]> {
   const { topics, start } = group
