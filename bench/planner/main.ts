@@ -14,6 +14,7 @@ import { runMain } from '../../test/support/run-main'
 import { now, say } from '../../test/support/wait'
 import { spawnWatched, temporaryDirectory } from '../../test/support/watchdog'
 import { figure, origin, select, table, whole } from '../live/page'
+import { awkwardTable } from './awkward'
 import { buildGroup, cases, type Group } from './cases'
 
 type Assignment = Record<string, Record<string, number[]>>
@@ -38,7 +39,19 @@ const builders = {
 
 async function main(args: string[]) {
   const { positionals } = parseArgs({ args, allowPositionals: true })
-  const chosen = select(cases, positionals.length > 0 ? positionals : undefined)
+  const names = select({ ...cases, awkward: null }, positionals.length > 0 ? positionals : undefined).map(
+    ([name]) => name,
+  )
+  const chosen = names.filter(name => name in cases)
+  const page = [origin('bench:planner', args), ...(chosen.length > 0 ? await compare(chosen) : [])]
+  if (names.includes('awkward'))
+    page.push(`## Awkward groups: the first plan of a process, median of ${runs} runs`, await awkwardTable(runs))
+  console.log(page.join('\n\n'))
+  return 0
+}
+
+/** Returns the sections that compare the planners on the chosen cases. */
+async function compare(chosen: string[]) {
   const commands = new Map<string, string[]>()
   for (const [name, build] of Object.entries(builders))
     await build().then(
@@ -48,7 +61,7 @@ async function main(args: string[]) {
   const names = [...commands.keys()]
 
   const rows: Record<'times' | 'plans' | 'leader', string[][]> = { times: [], plans: [], leader: [] }
-  for (const [name, [about]] of chosen) {
+  for (const [name, [about]] of select(cases, chosen)) {
     say(name)
     const group = buildGroup(name)
     writeFileSync(groupFile, JSON.stringify(group))
@@ -64,8 +77,7 @@ async function main(args: string[]) {
     rows.leader.push([name, ...[median(times), median(stalls), Math.max(...stalls)].map(figure)])
   }
 
-  const page = [
-    origin('bench:planner', args),
+  return [
     `## Time of a plan, median of ${runs} runs`,
     table(['case', 'group', ...names, ...names.with(0, 'first call: ours')], rows.times),
     '## Plans',
@@ -73,8 +85,6 @@ async function main(args: string[]) {
     '## A leader at work',
     table(['case', 'time', 'event loop blocked', 'worst of 7'], rows.leader),
   ]
-  console.log(page.join('\n\n'))
-  return 0
 }
 
 /**
