@@ -1,4 +1,5 @@
-import { type Consumer, consumerOf } from './consumer/consumer'
+import { consumerOf } from './consumer/consumer'
+import { Consumers } from './consumer/consumers'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import type { AssignorOptions, PartitionsCallbackName } from './options'
 import { defaultHandOverMs } from './options/defaults'
@@ -7,8 +8,7 @@ import { isSticky } from './planner'
 import { listsOf } from './planner/input/claims'
 import { partitionsByTopic } from './planner/partition-lists'
 import type { Strategy } from './planner/types'
-import type { HandOverResult } from './report/status'
-import { type ConsumerStatus, notStarted } from './report/status'
+import type { ConsumerStatus, HandOverResult } from './report/status'
 import { invalidOption, milliseconds, validateAgainst } from './support/option-checks'
 
 /** The argument of `handOver()`. */
@@ -24,7 +24,12 @@ export interface HandOverOptions {
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
   (config: AssignerConfig): Assigner
-  /** The status of the newest consumer that uses this assigner, for health probes (docs/monitoring.md). */
+  /**
+   * The consumer's status, for health probes (docs/monitoring.md). Of several consumers that use this assignor, it
+   * describes the one that is worst off: unhealthy, else stalled the longest, else not ready, else the newest. While
+   * another is in use, a consumer does not count once you have stopped it, or have created a new consumer of its group
+   * after its crash.
+   */
   status(): ConsumerStatus
   /**
    * Keeps consuming until new members have taken over this consumer's partitions, for at most `timeoutMs`. The call is
@@ -133,23 +138,20 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
         stickyOnly,
         `${name}: option "${stickyOnly}" needs cooperativeStickyAssignor or stickyAssignor`,
       )
-    let newest: Consumer | undefined
-    // The references are weak, so that an application that keeps creating consumers does not accumulate the old ones.
-    let all: WeakRef<Consumer>[] = []
+    const consumers = new Consumers()
     return Object.assign(
       (config: AssignerConfig) => {
         const consumer = consumerOf(config, strategy, options)
         // If this call refuses the consumer, this assignor's `status()` and `handOver()` must not report on it.
         const assigner = consumer.assigner(strategy, options)
-        newest = consumer
-        all = [...all.filter(each => each.deref() && each.deref() !== newest), new WeakRef(newest)]
+        consumers.add(consumer)
         return assigner
       },
       {
-        status: () => newest?.status() ?? unused,
+        status: () => consumers.status(),
         async handOver(handOverOptions?: HandOverOptions) {
           const timeoutMs = handOverTimeoutOf(handOverOptions)
-          return combine(await Promise.all(all.flatMap(each => each.deref()?.handOver(timeoutMs) ?? [])))
+          return combine(await Promise.all(consumers.all.map(each => each.handOver(timeoutMs))))
         },
       },
     )
@@ -170,8 +172,6 @@ const combine = (results: readonly HandOverResult[]): HandOverResult => ({
   handedOver: partitionsByTopic(results.flatMap(({ handedOver }) => listsOf(handedOver))),
   remaining: partitionsByTopic(results.flatMap(({ remaining }) => listsOf(remaining))),
 })
-
-const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this assigner yet' }
 
 /** Whether an assignor factory was called by kafkajs, which passes `groupId` and `cluster`, and not by the user. */
 function isAssignerConfig(value: unknown): value is AssignerConfig {

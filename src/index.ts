@@ -15,7 +15,7 @@ export type {
   WarmUpEvent,
 } from './options'
 export type { PartitionsByTopic } from './planner/partition-lists'
-export type { FieldsFirstLogger, LogFields } from './report/log-lines'
+export type { FieldsFirstLogger, LogFields } from './report/logger'
 export type {
   ConsumerLabels,
   FinishedRebalance,

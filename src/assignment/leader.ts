@@ -13,10 +13,12 @@ import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, NameTa
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
 import type { Reporter } from '../report/reporter'
+import type { Holders } from '../report/withheld-watch'
 import { describeError } from '../support/errors'
 import { now, timers, yieldToEventLoop } from '../support/timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import { consoleConsumersOf } from './console-consumers'
+import { allHolders, holdersOf } from './holders'
 import type { Gains } from './moves/gains'
 import { LastOwners, type MemberHistory } from './moves/owners'
 import { type Subscription, toBuffer } from './subscription'
@@ -42,14 +44,16 @@ export interface GroupPlan {
   readonly report: GroupPlanReport | null
   /** The topic metadata that the plan used, so that `TopicWatch` can detect changes. Null for an unavailable topic. */
   readonly topics: ReadonlyMap<string, TopicRacks | null>
+  readonly holders: Holders
   /** Makes the leader remember this plan. Call it after a successful SyncGroup, as only then is the plan in effect. */
   accepted(): void
 }
 
 export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
-  assignments: members.map(({ memberId }) => entryOf(memberId, { partitions: [] })),
+  assignments: members.map(({ memberId }) => entryOf(memberId, { partitions: [], isOwed: true })),
   report: null,
   topics: new Map(),
+  holders: allHolders(members),
   accepted() {},
 })
 
@@ -160,6 +164,7 @@ export class Leader {
           ...changesSince(this.last, current, previous.leaderId),
         },
         topics,
+        holders: await runInSlices(holdersOf(plan, group.members), yieldToEventLoop),
         accepted: () => {
           this.last = current
           this.owners = owners
@@ -248,6 +253,7 @@ export class Leader {
         waiting: waiting.has(memberId),
         leaving: leaving.has(memberId),
         hasSuccessor: succeeded.has(memberId),
+        isOwed: assigned.length === 0 && plan.withheld(memberId).length > 0,
       }
       entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
       yield

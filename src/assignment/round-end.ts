@@ -1,7 +1,13 @@
 // The steps that a member takes after its SyncGroup has succeeded, on either loop, in their order.
 
 import type { JoinGroupResponse } from '../cluster/requests'
-import { decodeAssignment, describeProblem, noAssignmentExtension, stockName } from '../protocol'
+import {
+  type AssignmentExtension,
+  decodeAssignment,
+  describeProblem,
+  noAssignmentExtension,
+  stockName,
+} from '../protocol'
 import type { RoundTimes } from '../report/finished-rebalance'
 import type { Round, SyncedRound } from '../report/reporter'
 import { now } from '../support/timing'
@@ -26,7 +32,7 @@ export function acceptPlan(
   times: RoundTimes,
 ): SyncedRound {
   plan?.accepted()
-  return reporter.synced({ generation, protocol, reason, ...times, plan: plan?.report ?? null })
+  return reporter.synced({ generation, protocol, reason, ...times, plan: plan?.report ?? null }, plan?.holders)
 }
 
 /** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */
@@ -50,6 +56,7 @@ export function readAssignment(
 interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss' | 'callbackMs'> {
   readonly joined: JoinedRound
   readonly synced: SyncedRound
+  readonly extension: AssignmentExtension
   /** The member's previous round in the same `run()`. */
   readonly previous: Round | null
 }
@@ -57,7 +64,7 @@ interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSL
 /** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
 export function keepAssignment(
   group: Assignment,
-  { joined, synced, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss, callbackMs }: Outcome,
+  { joined, synced, extension, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss, callbackMs }: Outcome,
 ): Round {
   const { subscription, leader } = group
   const { memberId, leaderId, joinMs } = joined
@@ -81,5 +88,19 @@ export function keepAssignment(
     assigned,
     gains,
     splitUnit: reportSplitUnit(subscription.coPartitioned, assigned, group),
+    whyIdle: assigned.length > 0 ? null : whyIdle(group, synced.protocol, extension),
   }
+}
+
+/** Explains an empty assignment for `status()`. A follower never sees the other members, so it rules the rest out. */
+function whyIdle({ subscription, cluster }: Assignment, protocol: string, told: AssignmentExtension): string {
+  if (told.leaving) return 'has no partitions: the consumer has handed them over'
+  if (told.waiting) return 'has no partitions yet: the consumer waits for a member of another version to stop'
+  if (told.isOwed || told.incoming.length > 0) return 'has no partitions yet: other members have to give them up first'
+  if (!subscription.topics.some(topic => cluster.partitions(topic).length > 0))
+    return 'has no partitions: the consumer subscribes to no topic that exists'
+  if (protocol !== stockName && !subscription.strategies.includes(protocol))
+    return `has no partitions: the assigner ${protocol} has given it none`
+  const isPerTopic = protocol === 'range' || subscription.coPartitioned.length > 0
+  return `has no partitions: the group has more members than partitions${isPerTopic ? ' per topic' : ''}`
 }

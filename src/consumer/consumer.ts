@@ -5,6 +5,7 @@ import type { ConsumerParts } from '../kafkajs/consumer-parts'
 import { watchSubscribe } from '../kafkajs/failed-subscriptions'
 import type { KafkaJSCluster, Modules, Runner } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
+import { ServiceLife } from '../kafkajs/service-life'
 import { wrap } from '../kafkajs/steps'
 import { hookRunner } from '../loop/hook'
 import { OwnLoop } from '../loop/own-loop'
@@ -34,6 +35,8 @@ import {
  * the kafkajs consumer share one instance, which the first creates.
  */
 export class Consumer {
+  readonly groupId: string
+  readonly life: ServiceLife
   private readonly parts: ConsumerParts
   private mode: PlainAssigner | OwnLoop
   /** Why kafkajs runs the consumer; undefined while this package does. */
@@ -48,7 +51,8 @@ export class Consumer {
   constructor({ groupId, logger }: AssignerConfig, cluster: KafkaJSCluster, first: Strategy, options: AssignorOptions) {
     this.plainByDefault = options.keepKafkaJSLoop === undefined && isPlainByDefault(first) ? first : null
     this.options = this.plainByDefault ? { ...options, keepKafkaJSLoop: true } : options
-    guardLogger(logger)
+    this.groupId = groupId
+    this.life = new ServiceLife(guardLogger(logger), cluster)
     const reporter = new Reporter(groupId, logger.namespace?.('StickyAssignor') ?? logger)
     reporter.configure(options)
     const inBackground = guardedBy(error => {

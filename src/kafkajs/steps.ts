@@ -17,7 +17,9 @@ export function wrap<Target extends object, Name extends keyof Target>(
   const present = steps.filter(Boolean) as AnyMethod[]
   if (present.length === 0 || !target?.[name]) return
   const original = (target[name] as AnyMethod).bind(target)
-  target[name] = present.reduceRight((next, step) => step.bind(undefined, next), original) as Target[Name]
+  const wrapped = present.reduceRight((next, step) => step.bind(undefined, next), original)
+  // The number of parameters tells one of kafkajs' loggers from a service's wrapper around it.
+  target[name] = Object.defineProperty(wrapped, 'length', { value: original.length }) as Target[Name]
 }
 
 /** Returns an object that shares the state of `target`, but has these properties in place of its own. */

@@ -58,6 +58,9 @@ export function defaultStateDirectory(): string | false {
  */
 const deploymentPod = /^(.+-[4-9bcdf]{6,10})(?:-|(?<=^.{58}))[a-z0-9]{5}$/
 
+/** What `setHostnameAsFQDN` appends to a pod's name: .SUBDOMAIN.NAMESPACE.svc.DOMAIN. The name itself may have dots. */
+const podDomain = /(?:\.[^.]+){2}\.svc(?:\..*)?$/
+
 /**
  * Returns the default `version`: the ReplicaSet's name, taken from the pod's name. Null outside a Deployment. Some
  * images overwrite HOSTNAME with an address, so the system's host name is tried too.
@@ -65,5 +68,6 @@ const deploymentPod = /^(.+-[4-9bcdf]{6,10})(?:-|(?<=^.{58}))[a-z0-9]{5}$/
 function podVersion(): string | null {
   if (!isInKubernetes()) return null
   const host = isGranted({ name: 'sys', kind: 'hostname' }) ? hostname() : ''
-  return (deploymentPod.exec(environment('HOSTNAME') ?? '') ?? deploymentPod.exec(host))?.[1] ?? null
+  const replicaSetOf = (name = '') => deploymentPod.exec(name.replace(podDomain, ''))?.[1]
+  return replicaSetOf(environment('HOSTNAME')) ?? replicaSetOf(host) ?? null
 }

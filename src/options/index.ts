@@ -1,5 +1,5 @@
 import type { PartitionsByTopic } from '../planner/partition-lists'
-import type { FieldsFirstLogger } from '../report/log-lines'
+import type { Logger } from '../report/logger'
 import type { RebalanceMetrics, RebalanceReport } from '../report/rebalance-report'
 import type { StormLimits } from '../report/storm-watch'
 
@@ -52,10 +52,11 @@ export type WarmUpCallback = (event: WarmUpEvent) => unknown
  */
 export interface AssignorOptions {
   /**
-   * The logger for this package's log lines: pino, or any object whose `info`, `warn` and `error` methods take (fields,
-   * message). Default: the consumer's kafkajs logger, under the namespace `StickyAssignor`.
+   * The logger for this package's log lines: pino, winston, `kafka.logger()`, or any object whose `info`, `warn` and
+   * `error` methods take (fields, message). Default: the consumer's kafkajs logger, under the namespace
+   * `StickyAssignor`.
    */
-  readonly logger?: FieldsFirstLogger | undefined
+  readonly logger?: Logger | undefined
   /**
    * Called on every member with a report, after each rebalance. A cooperative group takes two rebalances to move a
    * partition between running members, so expect two calls then. A returned promise is not awaited.

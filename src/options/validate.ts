@@ -29,7 +29,9 @@ const instanceId: Check = value =>
   isLegalName(value) || 'a name of up to 249 letters, digits, dots, underscores and hyphens'
 
 const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
-  logger: value => isLogger(value) || 'a pino-style logger with info, warn and error, each (fields, message) => void',
+  logger: value =>
+    isLogger(value) ||
+    'pino, winston, kafka.logger(), or an object with info, warn and error, each (fields, message) => void',
   onRebalance: aFunction,
   onPartitionsRevoked: aFunction,
   onPartitionsAssigned: aFunction,

@@ -16,7 +16,7 @@ import type { ConsumerParts } from '../kafkajs/consumer-parts'
 import { groupConfigOf } from '../kafkajs/settings'
 import { viewOf, wrap } from '../kafkajs/steps'
 import type { AssignorOptions } from '../options'
-import { encodeAssignment, type PartitionList, stockName } from '../protocol'
+import { encodeAssignment, stockName } from '../protocol'
 import { unknownTimes } from '../report/finished-rebalance'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { now } from '../support/timing'
@@ -111,7 +111,11 @@ export class PlainAssigner {
   }
 
   /** Step 3, after the SyncGroup. `acceptPlan` writes the leader's log line. */
-  private endRound(joined: typeof this.joined, plan: GroupPlan | null, assigned: PartitionList[]): void {
+  private endRound(
+    joined: typeof this.joined,
+    plan: GroupPlan | null,
+    { assigned, extension }: ReturnType<typeof readAssignment>,
+  ): void {
     const { assignment, member } = this
     // kafkajs consumes for seconds between two heartbeats, and joins only after its handlers have returned. So its
     // requests show neither when the rebalance began, nor when the partitions were last read.
@@ -119,6 +123,7 @@ export class PlainAssigner {
     const round = keepAssignment(assignment, {
       joined,
       synced,
+      extension,
       previous: member.lastRound,
       assigned,
       isCooperative: false,
@@ -187,11 +192,11 @@ export class PlainAssigner {
     // The plan is cleared before the request, so that it is not reported with a later round if this SyncGroup fails.
     this.plan = null
     const response = await this.rounds.sync(coordinator, request)
-    const { received, assigned } = readAssignment(this.assignment, response.memberAssignment)
+    const told = readAssignment(this.assignment, response.memberAssignment)
     // Several of kafkajs' fetchers can join the same generation, which is only one rebalance to report.
-    if (!this.member.confirm(joined, assigned)) this.endRound(joined, plan, assigned)
+    if (!this.member.confirm(joined, told.assigned)) this.endRound(joined, plan, told)
     // Some group leaders list a topic twice in one assignment, and kafkajs would keep only the second entry. So kafkajs
     // gets the assignment encoded afresh, with the entries of each topic merged.
-    return { ...response, memberAssignment: toBuffer(encodeAssignment({ partitions: received })) }
+    return { ...response, memberAssignment: toBuffer(encodeAssignment({ partitions: told.received })) }
   }
 }

@@ -9,6 +9,7 @@ import type { PartitionList } from '../protocol'
 import type { Reporter, Round } from '../report/reporter'
 import {
   type ConsumerStatus,
+  describeState,
   type HandOverResult,
   type MemberState,
   needsAttention,
@@ -44,12 +45,14 @@ export class PlainMember {
     const problem = this.failure ?? lastRound?.splitUnit
     return {
       ...notStarted,
+      loop: 'kafkajs',
       state,
       since: dateOf(this.since),
       partitions: sizeOf(this.assigned),
+      assigned: partitionsByTopic(this.assigned),
       ready: lastRound !== null,
       healthy: !problem,
-      reason: problem ?? state,
+      reason: problem ?? describeState(state, lastRound),
     }
   }
 
@@ -67,6 +70,7 @@ export class PlainMember {
     // An empty member id means that kafkajs has got UNKNOWN_MEMBER_ID.
     if (this.lastRound && memberId === '') this.loss = refusedWith('UNKNOWN_MEMBER_ID')
     this.release('joining')
+    this.reporter.joining()
   }
 
   synced(round: Round, sessionMs: number): void {

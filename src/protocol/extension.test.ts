@@ -74,10 +74,10 @@ test('lists that name a topic twice are refused, because merging thousands of th
 })
 
 test('an assignment has userData only while there is something to tell, and survives a corrupted one', () => {
-  const nothing = { added: [], waiting: false, leaving: false, hasSuccessor: false, incoming: [] }
+  const nothing = { added: [], waiting: false, leaving: false, hasSuccessor: false, isOwed: false, incoming: [] }
   expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing }))?.userData).toBeNull()
   const incoming = [{ topic: 't', partitions: [1], from: 'a', isRevoked: true }]
-  const told = { ...nothing, leaving: true, hasSuccessor: true, incoming }
+  const told = { ...nothing, leaving: true, hasSuccessor: true, isOwed: true, incoming }
   const bytes = encodeAssignment({ partitions: owned, ...told })
   expect(decodeAssignment(bytes)).toEqual({ partitions: owned, extension: told, problem: null })
   bytes[bytes.length - 8] = 0x7f

@@ -47,6 +47,8 @@ export interface AssignmentExtension {
   readonly leaving: boolean
   /** The member is leaving, and its successor is not ready for some of its partitions yet. */
   readonly hasSuccessor: boolean
+  /** The member gets nothing only because other members have to give up its partitions first. */
+  readonly isOwed: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
 }
 
@@ -55,6 +57,7 @@ export const noAssignmentExtension: AssignmentExtension = {
   waiting: false,
   leaving: false,
   hasSuccessor: false,
+  isOwed: false,
   incoming: [],
 }
 
@@ -129,12 +132,12 @@ export const timeoutsIn = (userData: Uint8Array | null): Timeouts | undefined =>
  * group to the new consumer protocol (KIP-848) only if its assignments have no userData.
  */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
-  const { added, waiting, leaving, hasSuccessor, incoming } = { ...noAssignmentExtension, ...extension }
-  if (added.length + incoming.length === 0 && !waiting && !leaving) return null
+  const { added, waiting, leaving, hasSuccessor, isOwed, incoming } = { ...noAssignmentExtension, ...extension }
+  if (added.length + incoming.length === 0 && !waiting && !leaving && !isOwed) return null
   const writer = new Writer()
   writer.int32(marker)
   writer.int16(extensionVersion)
-  writer.int16(flagsOf(waiting, leaving, hasSuccessor))
+  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
   for (const each of incoming) {
@@ -165,6 +168,7 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     waiting: (flags & 1) !== 0,
     leaving: (flags & 2) !== 0,
     hasSuccessor: (flags & 4) !== 0,
+    isOwed: (flags & 8) !== 0,
     incoming: incoming.flat(),
   }
   return { extension: reader.problem ? null : extension, problem: reader.problem }

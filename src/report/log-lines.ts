@@ -2,20 +2,9 @@ import { sizeOf } from '../planner/partition-lists'
 import type { PartitionList } from '../planner/types'
 import { stockName } from '../protocol'
 import { now } from '../support/timing'
+import type { LogFields } from './logger'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 import { counted, describePartitions } from './wording'
-
-/** The fields of a log line. Only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
-export type LogFields = Record<string, string | number>
-
-/** A logger whose methods take the fields first and the message second. A pino logger can be passed as it is. */
-export interface FieldsFirstLogger {
-  /** If this method is missing, the package's debug lines are dropped. */
-  debug?(fields: LogFields, message: string): void
-  info(fields: LogFields, message: string): void
-  warn(fields: LogFields, message: string): void
-  error(fields: LogFields, message: string): void
-}
 
 export type LogLine = LogFields & { readonly event: string; readonly message: string }
 
@@ -137,17 +126,19 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
 /**
  * Builds the log line `member-died`. `removed` has the crashed members that this member has removed from the group.
  * `claimed` has the partitions of `deadMember` that this member asks to get back. `deadMember` is missing from
- * `removed` if another member has removed it.
+ * `removed` if another member has removed it. `isRestart` is true if both have the same client id.
  */
 export function memberDiedLine(
   deadMember: string,
   removed: readonly string[],
   claimed: readonly PartitionList[],
+  isRestart: boolean,
 ): LogLine {
   const partitions = sizeOf(claimed)
   const deeds = [
     removed.length > 0 && `removed ${counted(removed.length, 'dead member')} from the group`,
-    partitions > 0 && `takes back ${counted(partitions, 'partition')}: ${describePartitions(claimed, 60)}`,
+    partitions > 0 &&
+      `takes ${isRestart ? 'back' : 'over'} ${counted(partitions, 'partition')}: ${describePartitions(claimed, 60)}`,
   ]
   const message = `${clients([deadMember])} has died on this host without leaving the group; this member ${deeds.filter(Boolean).join(', and ')}`
   return { event: 'member-died', deadMember, removed: removed.length, partitions, message }

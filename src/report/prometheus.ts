@@ -131,7 +131,8 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       'kafka_consumer_longest_stall_seconds',
       'How long the consumer has been unable to take part in its group, to read a partition or to commit',
       [],
-      { collect: collectStalls },
+      // In prom-client's cluster mode, the values of the workers would otherwise be added up.
+      { collect: collectStalls, aggregator: 'max' },
     ),
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
     moved: counter('kafka_assignor_partitions_moved_total', 'Partitions that changed owner; sum over all members'),

@@ -1,5 +1,5 @@
 import { kindOf } from '../cluster/failures'
-import type { PartitionsByTopic } from '../planner/partition-lists'
+import { type PartitionsByTopic, partitionsByTopic } from '../planner/partition-lists'
 import type { HandOverState } from './rebalance-report'
 
 /**
@@ -14,6 +14,11 @@ export type MemberState = 'stopped' | 'joining' | 'consuming' | 'stuck' | 'leavi
 
 /** The result of `status()`. See docs/api.md. */
 export interface ConsumerStatus {
+  /**
+   * Whose consume loop runs the consumer: this package's, or kafkajs' own, as with a plain assigner or after a fallback.
+   * A fallback can come as late as `run()`. Null if no consumer uses the assignor yet.
+   */
+  readonly loop: 'package' | 'kafkajs' | null
   readonly state: MemberState
   /** When the consumer entered `state`; null if it was never started. */
   readonly since: Date | null
@@ -21,6 +26,8 @@ export interface ConsumerStatus {
   readonly handOver: HandOverState | null
   /** The number of partitions assigned to the consumer. */
   readonly partitions: number
+  /** The ids of those partitions by topic, in ascending order. */
+  readonly assigned: PartitionsByTopic
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
   readonly lastHandledAt: Date | null
   /**
@@ -40,7 +47,7 @@ export interface ConsumerStatus {
    * - is assigned only some of the partitions that `coPartitioned` keeps together.
    */
   readonly healthy: boolean
-  /** A human-readable description of the consumer's problem or stall. If there is neither, it is the value of `state`. */
+  /** Describes the consumer's problem or stall, or why it has no partitions. Otherwise it is the value of `state`. */
   readonly reason: string
 }
 
@@ -74,10 +81,12 @@ export interface HandOverResult {
 }
 
 export const notStarted: ConsumerStatus = {
+  loop: null,
   state: 'stopped',
   since: null,
   handOver: null,
   partitions: 0,
+  assigned: Object.freeze(partitionsByTopic([])),
   lastHandledAt: null,
   stalledMs: 0,
   ready: false,
@@ -92,3 +101,7 @@ export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
 /** Describes a hang if the function named `of` has made no progress for over `limitMs`; otherwise returns null. */
 export const describeHang = ({ of, ms }: { of: string; ms: number }, limitMs: number): string | null =>
   ms > limitMs ? `${of} has made no progress for ${Math.round(ms / 1000)} s` : null
+
+/** The `reason` of a consumer that has no problem. */
+export const describeState = (state: MemberState, lastRound: { readonly whyIdle?: string | null } | null): string =>
+  (state === 'consuming' && lastRound?.whyIdle) || state

@@ -1,9 +1,9 @@
 import { isUnknownMember } from '../cluster/failures'
+import { printable } from '../support/printable'
 import { GroupConnection } from './cluster/connection'
 import { rootCause } from './cluster/failure'
 import { type Command, CommandError, parseFlags, UsageError, write } from './command'
 import { connectionFlags, connectionHelp, connectionSettings } from './connection-flags'
-import { printable } from './printable'
 
 export const leaveCommand: Command = {
   summary: 'remove a static member from its group, after scaling down',

@@ -1,11 +1,11 @@
 import { StickyAssignorError } from '../support/errors'
+import { printable } from '../support/printable'
 import { checkCommand as check } from './check'
 import { type Command, CommandError, InputError, type Io, UnknownOption, UsageError, write } from './command'
 import { inspectCommand as inspect } from './inspect'
 import { labCommand as lab } from './lab'
 import { leaveCommand as leave } from './leave'
 import { planCommand as plan } from './plan'
-import { printable } from './printable'
 
 const commands = new Map<string, Command>(Object.entries({ check, plan, inspect, leave, lab }))
 

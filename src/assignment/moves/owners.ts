@@ -3,7 +3,7 @@ import { sizeOf, subtract } from '../../planner/partition-lists'
 import type { ClaimedPartitions, PartitionList, Plan, PlanMember } from '../../planner/types'
 import type { Work } from '../../planner/work'
 import type { OwnerChanges } from '../../report/rebalance-report'
-import { countedByNewOwner } from './who-counts'
+import { countedByNewOwner, neverOwned } from './who-counts'
 
 /** A member, with what its subscription says about its earlier rounds. */
 export interface MemberHistory extends PlanMember {
@@ -91,7 +91,7 @@ export class LastOwners {
     for (const member of members) {
       const [id, since] = [idOf(member), member.generation ?? member.lastGeneration ?? -1]
       claim(table, member.owned, { id, since })
-      claim(table, member.released, { id, since })
+      if (since !== neverOwned) claim(table, member.released, { id, since })
       claim(table, member.revoked, { id, since: since - 1 })
       // If a successor has missed a round, that round gave it the partitions for which it was ready. So it counts as
       // their owner, unless another member claims them.
@@ -113,7 +113,7 @@ export class LastOwners {
 
   /**
    * Adds the remembered owners to `table`, except where another member's claim is at least as new. So a member that has
-   * rejoined under a new id, or has inherited a crashed member's claims, still counts as the owner, unless the
+   * rejoined under a new id, or has restarted after a crash, still counts as the owner, unless the
    * partitions were assigned to somebody else in between.
    */
   private *recall(table: Table): Work<Table> {

@@ -2,6 +2,12 @@ import { sizeOf, subtract } from '../../planner/partition-lists'
 import type { PartitionList } from '../../protocol'
 
 /**
+ * The generation with which a member claims the partitions of a crashed process that had another client id. No round
+ * has this generation: the member asks for the partitions but has never had them, so each of them is a move.
+ */
+export const neverOwned = 0
+
+/**
  * The rule by which the metrics count each move once. A partition's new owner counts the move (`Gains`), because it
  * keeps running, whereas every deploy replaces the leader. The leader counts the moves that the new owner cannot see
  * (`LastOwners`): those in its first round, which look like a new group's first assignment, and those of partitions

@@ -62,6 +62,7 @@ export class Rounds {
     const { membership } = this
     const { coordinator, partitions } = this.group
     membership.roundReached('joining')
+    this.group.reporter.joining()
     this.isUnfinished = true
     this.joiningSince ??= now()
     try {
@@ -172,6 +173,7 @@ export class Rounds {
     const round = keepAssignment(this.group, {
       joined,
       synced,
+      extension,
       previous: membership.lastRound,
       assigned,
       isCooperative: synced.protocol === cooperativeName,

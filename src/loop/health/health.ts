@@ -1,4 +1,6 @@
-import { type ConsumerStatus, describeHang, needsAttention, notStarted } from '../../report/status'
+import { listOf } from '../../cluster/by-topic'
+import { partitionsByTopic } from '../../planner/partition-lists'
+import { type ConsumerStatus, describeHang, describeState, needsAttention, notStarted } from '../../report/status'
 import { describeError } from '../../support/errors'
 import { dateOf, now, timers } from '../../support/timing'
 import type { Group } from '../group/group'
@@ -57,24 +59,28 @@ export class Health {
   }
 
   status(): ConsumerStatus {
-    if (!this.run) return notStarted
+    if (!this.run) return { ...notStarted, loop: 'package' }
     const { membership, records } = this.run
     const [longest] = this.shouldRun() ? this.stalls.longestFirst : []
     const stalledMs = longest && longest.ms >= minStallMs ? longest.ms : 0
     // With a short session, the log warns of a stall before `stalledMs` shows it. `reason` explains both.
     const stall = longest && (stalledMs > 0 || longest.ms > membership.config.sessionTimeout) ? longest : null
+    const { assigned } = this.group.partitions
+    const activity = stall ? describe(stall, membership) : describeState(membership.state, membership.lastRound)
     const problem = this.problemOf(this.run)
     return {
+      loop: 'package',
       state: membership.state,
       since: dateOf(membership.since),
       handOver: membership.handOver,
-      partitions: this.group.partitions.assigned.length,
+      partitions: assigned.length,
+      assigned: partitionsByTopic(listOf(assigned)),
       lastHandledAt: dateOf(records.handledAt),
       stalledMs,
       ready: membership.isActive && membership.lastRound !== null,
       // A stalled consumer stays healthy: the cause may be a broker that is down, and a restart would not fix that.
       healthy: problem === null,
-      reason: problem ?? crashLoopOf(membership) ?? (stall ? describe(stall, membership) : membership.state),
+      reason: problem ?? crashLoopOf(membership) ?? activity,
     }
   }
 

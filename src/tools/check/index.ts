@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { legalName } from '../../cluster/codes'
 import { keepKafkaJSLoopVariable } from '../../consumer/fallback'
+import { printable } from '../../support/printable'
 import { type Command, invalidFlag, parseFlags, UsageError } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
-import { printable } from '../printable'
 import { Check } from './check'
 import { fullSize } from './findings'
 

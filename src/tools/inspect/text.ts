@@ -1,7 +1,7 @@
 import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import { counted, describePartitions } from '../../report/wording'
 import { maxOf } from '../../support/lists'
-import { printable } from '../printable'
+import { printable } from '../../support/printable'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { Surplus } from './surplus'
 import type { WhatIf } from './what-if'

@@ -7,7 +7,8 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { compile } from '../../../../test/support/compile'
 import { root } from '../../../../test/support/root'
-import type { LogFields } from '../../../report/log-lines'
+import { neverOwned } from '../../../assignment/moves/who-counts'
+import type { LogFields } from '../../../report/logger'
 import { prometheusMetrics } from '../../../report/prometheus'
 import { Reporter } from '../../../report/reporter'
 import { unguarded } from '../../../support/background'
@@ -39,10 +40,11 @@ const claims = (generation: number, partitions: number[], topic = 'orders') => (
 })
 
 const leaseMs = 30_000
+const ownClientId = fakeGroup().reporter.clientId
 const firstLife = { clientId: expect.any(String), earlyDeaths: 1, keepsClientId: false }
 
-function dies(memberId: unknown, last: unknown) {
-  const stateFile = JSON.stringify({ memberId, last })
+function dies(memberId: unknown, last: unknown, clientId = ownClientId) {
+  const stateFile = JSON.stringify({ memberId, last, clientId })
   execFileSync(process.execPath, [compile('src/loop/group/testing/state-file-keeper.ts'), directory, 'exit', stateFile])
 }
 
@@ -53,6 +55,7 @@ async function start(
     address = 'kafka1:9092',
     stateDirectory = directory as string | false,
     refusal = kafkaError('UNKNOWN_MEMBER_ID'),
+    clientId = ownClientId,
   } = {},
 ) {
   const asked: string[] = []
@@ -66,6 +69,7 @@ async function start(
   const lines: LogFields[] = []
   const log = (message: string, fields: object) => void lines.push({ message, ...fields })
   const reporter = new Reporter('orders', { debug: log, info: log, warn: log, error: log })
+  reporter.setClientId(clientId)
   const registry = new client.Registry()
   reporter.configure({ metrics: prometheusMetrics({ client, registry }) })
   started.push(
@@ -107,6 +111,12 @@ test('a member removes one that has died here, claims its partitions, and logs a
     },
   ])
   expect(await start(new Set())).toMatchObject({ asked: [], last: null, lines: [] })
+})
+
+test('a member with another client id claims the partitions as ones that it has never owned', async () => {
+  dies('orders-1', claims(7, [0, 1, 2]), 'another')
+  const lines = [{ message: expect.stringContaining('takes over 3 partitions') }]
+  expect(await start(new Set(['orders-1']))).toMatchObject({ last: claims(neverOwned, [0, 1, 2]), lines })
 })
 
 test('the first to restart removes all, and each takes the newest claims on its topics that are left', async () => {
@@ -162,15 +172,15 @@ function leaves(file: object): string {
 test('a state file of 739ccd12 is read whole, and its successor has all that 739ccd12 reads', async () => {
   leaves(released)
   const keep = jest.spyOn(StateDirectory.prototype, 'keep')
-  const { memberId, last } = released.content
-  expect(await start(new Set([memberId]))).toMatchObject({ asked: [memberId], last })
+  const { memberId, last, clientId } = released.content
+  expect(await start(new Set([memberId]), { clientId })).toMatchObject({ asked: [memberId], last })
   await keep.mock.results.at(-1)!.value
   // 739ccd12 ignores the fields that it does not know.
   expect(read(stateFilePath())).toMatchObject({
     formatVersion: 1,
     inode: expect.stringMatching(/^\d+$/),
     pid: process.pid,
-    content: { memberId: 'new', last, clientId: expect.any(String), earlyDeaths: 2, keepsClientId: false },
+    content: { memberId: 'new', last, clientId: expect.any(String), earlyDeaths: 2, keepsClientId: true },
   })
 })
 
@@ -220,11 +230,15 @@ test.each([
 })
 
 test('inherited claims are saved at once, and the newest win in whichever order the files are found', async () => {
-  const states = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
+  const states = [2, 3, 1].map(generation => ({
+    memberId: `m${generation}`,
+    clientId: ownClientId,
+    last: claims(generation, [0], 't'),
+  }))
   const { deadMembers, keep, take, lines } = finding(states)
   await deadMembers.replace(Promise.resolve(), leaseMs)
   expect([keep.mock.calls, take.mock.calls.length]).toEqual([
-    [[{ memberId: 'new', last: states[1]!.last, ...firstLife }]],
+    [[{ memberId: 'new', last: states[1]!.last, ...firstLife, keepsClientId: true }]],
     1,
   ])
   expect(lines).toMatchObject([{ level: 'warn', fields: { deadMember: 'm3', removed: 3 } }])

@@ -1,3 +1,4 @@
+import { neverOwned } from '../../../assignment/moves/who-counts'
 import type { LastAssignment } from '../../../assignment/subscription'
 import { isUnknownMember } from '../../../cluster/failures'
 import { crashLoopLine, memberDiedLine } from '../../../report/log-lines'
@@ -148,11 +149,13 @@ export class DeadMembers {
     const { subscription, reporter } = this.group
     const last = crashed?.last
     const claimed = subscription.subscribed(last?.partitions ?? [])
+    const isRestart = crashed?.clientId === reporter.clientId
     if (last && claimed.length > 0 && !subscription.last)
-      subscription.rememberAssignment(last.generation, last.partitions)
+      subscription.rememberAssignment(isRestart ? last.generation : neverOwned, last.partitions)
     if (crashed) this.saveStateFile()
     if (removed.length + claimed.length === 0) return
-    reporter.membersDied(memberDiedLine(crashed?.memberId ?? removed[0]!, removed, claimed), removed.length)
+    const line = memberDiedLine(crashed?.memberId ?? removed[0]!, removed, claimed, isRestart)
+    reporter.membersDied(line, removed.length)
   }
 
   /**

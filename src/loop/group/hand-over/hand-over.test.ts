@@ -152,7 +152,9 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
   happen(member)
   const [result, ms] = await timed(leaving)
   expect([result.outcome, result.handedOver, ms]).toEqual([outcome, outcome === 'complete' ? { t: [0, 1] } : {}, 0])
-  expect([member.lines.length, member.membership.rejoinReason]).toEqual([1, 'this member is about to stop'])
+  const skipped = ['complete', 'stopped'].includes(outcome) ? [] : [{ event: 'hand-over-skipped', outcome }]
+  expect(member.lines.map(({ fields }) => fields)).toMatchObject([{ event: 'hand-over-leaving' }, ...skipped])
+  expect(member.membership.rejoinReason).toBe('this member is about to stop')
 })
 
 test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => unknown]>([
@@ -172,16 +174,16 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
 })
 
 test.each([
-  ['in Kubernetes warns once, with the remedy', { KUBERNETES_SERVICE_HOST: 'api' }, {}, 1],
-  ['elsewhere logs nothing', {}, {}, 0],
-  ['logs nothing if hand-overs are turned off', { KUBERNETES_SERVICE_HOST: 'api' }, { takeOverTimeoutMs: 0 }, 0],
-])('handOver() without a version %s', async (_, env, options, count) => {
+  ['in Kubernetes warns once, with the remedy', { KUBERNETES_SERVICE_HOST: 'api' }, {}, [['warn', 'metadata.name']]],
+  ['elsewhere names the option once', {}, {}, [['info', '"version"']]],
+  ['logs nothing if hand-overs are turned off', { KUBERNETES_SERVICE_HOST: 'api' }, { takeOverTimeoutMs: 0 }, []],
+])('handOver() without a version %s', async (_, env, options, expected) => {
   jest.replaceProperty(process, 'env', env)
   const { handOver, membership, lines } = running(options)
   Object.assign(membership.options, { version: null })
   await Promise.all([handOver.leave(1000), handOver.leave(1000)])
-  const warning = { level: 'warn', fields: { event: 'hand-over-no-version' }, message: saying('metadata.name') }
-  expect(lines).toMatchObject(Array(count).fill(warning))
+  const fields = { event: 'hand-over-no-version' }
+  expect(lines).toMatchObject(expected.map(([level, text]) => ({ level, fields, message: saying(text!) })))
 })
 
 test.each([
@@ -197,7 +199,8 @@ test.each([
     handOver.checkHandlers()
     partitions.giveUp(partitions.held.slice(held))
     jest.spyOn(membership, 'lastRound', 'get').mockReturnValue(null)
-    expect([await timed(handOver.leave(ms)), lines]).toMatchObject([[{ outcome }, 0], []])
+    const logged = outcome === 'failing' ? [{ level: 'info', fields: { event: 'hand-over-skipped', outcome } }] : []
+    expect([await timed(handOver.leave(ms)), lines]).toMatchObject([[{ outcome }, 0], logged])
   },
 )
 

@@ -1,6 +1,5 @@
 import type { HandOverFields } from '../../../assignment/subscription'
 import { listOf } from '../../../cluster/by-topic'
-import { isInKubernetes } from '../../../options/defaults'
 import { partitionsByTopic } from '../../../planner/partition-lists'
 import type { AssignmentExtension } from '../../../protocol'
 import type { Reporter, Round } from '../../../report/reporter'
@@ -10,6 +9,7 @@ import { timers, within } from '../../../support/timing'
 import type { Group } from '../group'
 import type { Membership } from '../membership'
 import type { Partition } from '../partitions'
+import { logObstacle } from './obstacles'
 import { WarmUps } from './warm-up'
 
 /** The session timeout of a leaving member: the lowest that a broker accepts by default. */
@@ -161,14 +161,10 @@ export class HandOver {
     const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, hasSuccessor: false, end() {} }
     if (held.length === 0) return resultOf('complete', departure)
     const obstacle = timeoutMs === 0 ? 'disabled' : this.obstacle
-    // Only in Kubernetes does a user expect a default version.
-    if (obstacle === 'no-version' && isInKubernetes())
-      this.reporter.warn(
-        'hand-over-no-version',
-        {},
-        'handOver() does not wait for a successor, because the host name gives no default version. If the pod has hostNetwork or hostname, set the variable HOSTNAME from metadata.name. In a StatefulSet or Job, do not call handOver(). In other cases, as when a Deployment has a name of over 51 characters, set the option "version" to an id of the deploy',
-      )
-    if (obstacle) return resultOf(obstacle, departure)
+    if (obstacle) {
+      logObstacle(this.reporter, obstacle)
+      return resultOf(obstacle, departure)
+    }
     const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
     this.departure = departure
     this.waitingSince = lastRound?.generation ?? null
@@ -182,6 +178,7 @@ export class HandOver {
     this.membership.rejoin('this member is about to stop')
     const outcome = (await within(ended, timeoutMs)) ?? 'timeout'
     if (outcome === 'timeout') this.reporter.handOverTimedOut('successor', timeoutMs, this.causeOfTimeout(departure))
+    logObstacle(this.reporter, outcome)
     return resultOf(outcome, departure)
   }
 
