@@ -175,10 +175,9 @@ export default {
   'exception: a bug in an assignment is a CRASH': bugIn('Ownership.accept'),
   'exception: a bug in the rebalance events is a CRASH': bugIn('Events.groupJoin'),
   'exception: a bug in the watch of topics is a CRASH': bugIn('TopicWatch.watch'),
-  'exception: a bug in the health check is a CRASH': bugIn('Progress.obstacleOf'),
+  'exception: a bug in the health check is a CRASH': bugIn('Obstacles.obstacleOf'),
   'exception: a bug in a stop is logged, and the member leaves': withoutStock(bugInStop),
   'exception: a lasting bug in a stop is logged once for each stop': withoutStock(bugInEachStop),
   "exception: on kafkajs' loop, a bug in the disconnect of a crash is logged": bugInCrashOfKafkaJS('Reporter.ended'),
-  "exception: on kafkajs' loop, a bug at the CRASH event is logged":
-    bugInCrashOfKafkaJS('CallbackCrashes.delayRestart'),
+  "exception: on kafkajs' loop, a bug at the CRASH event is logged": bugInCrashOfKafkaJS('PlainMember.crashed'),
 } satisfies Scripts
