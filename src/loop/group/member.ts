@@ -181,14 +181,14 @@ export class Member {
   /**
    * When the member joins a round that is needed, by `now()`. An eager member cannot keep a partition during the round,
    * so it goes on consuming while one must stay. The whole group waits meanwhile, and `onPartitionsRevoked` may take
-   * half of `rebalanceTimeout` too, so the limit is a quarter. Stock kafkajs commits no starts: beside it, a delay would
-   * only make its own partitions skip more.
+   * half of `rebalanceTimeout` too, so the limit is a quarter, from when the round can have begun. Stock kafkajs commits
+   * no starts: beside it, a delay would only make its own partitions skip more.
    */
   private get joinsAt(): number {
-    const { lastRound, syncedAt, config } = this.membership
+    const { lastRound, stableAt, config } = this.membership
     if (this.keepsPartitions || this.rounds.isUnfinished || lastRound?.protocol === stockName) return 0
     const staying = this.group.partitions.held.find(this.ownership.mustStay)
-    return staying ? Math.min(this.consumer.staysUntil(staying), syncedAt + config.rebalanceTimeout / 4) : 0
+    return staying ? Math.min(this.consumer.staysUntil(staying), stableAt + config.rebalanceTimeout / 4) : 0
   }
 
   /**

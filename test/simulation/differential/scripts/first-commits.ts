@@ -84,6 +84,11 @@ const staticMemberIsKilled: Script = async testbed => {
 const scripts: Scripts = {
   'a new cooperative group skips nothing': newGroup('cooperative', {}, { pods: 8, apartMs: 1000, loadMs: 3000 }),
   'a new eager group skips nothing': newGroup('eager', {}, { pods: 8, apartMs: 2000, loadMs: 3000 }),
+  'a new eager group with a long load skips nothing': newGroup(
+    'eager',
+    {},
+    { pods: 2, apartMs: 12_000, loadMs: 18_000 },
+  ),
   'the leader of 3,000 partitions is killed before their first commit': leaderIsKilled('cooperative', 10_000, 3000),
   'a static member is killed before its first commit': staticMemberIsKilled,
   'an added partition goes to a new pod, eager': topicGrows('eager'),
