@@ -52,7 +52,8 @@ function sortMembers(members: readonly PlanMember[]): PlanMember[] {
 }
 
 function classify(members: readonly PlanMember[], names: readonly string[]) {
-  const classes = new Map<string, { topics: readonly number[]; members: number[] }>()
+  const classes: { topics: readonly number[]; members: number[] }[] = []
+  const byHash = new Map<number, typeof classes>()
   const missing = new Set<string>()
   const find = finderOf(names)
   let current: number[] = []
@@ -60,13 +61,17 @@ function classify(members: readonly PlanMember[], names: readonly string[]) {
     // Most members subscribe to the same topics as the previous member. They are added to its `Class` without a lookup.
     if (m === 0 || !areEqual(members[m - 1]!.topics, member.topics)) {
       const topics = numbersOf(member.topics, find, missing)
-      const key = topics.join()
-      if (!classes.has(key)) classes.set(key, { topics, members: [] })
-      current = classes.get(key)!.members
+      const hash = topics.reduce((sum, t) => (Math.imul(sum, 16_777_619) + t + 1) | 0, 0)
+      const known = byHash.get(hash)?.find(each => areEqual(each.topics, topics))
+      current = known?.members ?? []
+      if (!known) {
+        classes.push({ topics, members: current })
+        append(byHash, hash, classes.at(-1)!)
+      }
     }
     current.push(m)
   })
-  return { classes: [...classes.values()], missing }
+  return { classes, missing }
 }
 
 export function mark(flags: Uint8Array, indexes: readonly number[]): void {
@@ -142,7 +147,7 @@ function numbersOf(names: readonly string[], find: (name: string) => number, mis
   return isAscending ? numbers : [...new Set(numbers)].sort((a, b) => a - b)
 }
 
-function areEqual(a: readonly string[], b: readonly string[]): boolean {
+function areEqual<Item>(a: readonly Item[], b: readonly Item[]): boolean {
   if (a === b) return true
   if (a.length !== b.length) return false
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false

@@ -32,8 +32,6 @@ export class LatentEdges {
   /** Each row has `width` words: one per block for its edges, and then one per block for those with a rack mismatch. */
   private readonly bits: Int32Array
   private readonly width: number
-  /** For each topic, the members and cells to be opened by `build`, in pairs. */
-  private readonly required: number[][] = []
   /** For each block, at least the highest price of a member. A row whose edges lead higher can skip the block. */
   private readonly ceiling: Float64Array
   /** For each block, how many members `lowerFrom` has looked at since the ceiling was measured. */
@@ -70,19 +68,9 @@ export class LatentEdges {
     this.nextWord = new Int32Array(this.rows)
   }
 
-  /** Has `build` open the portion of member `m` that `cell` belongs to. Finish one member before the next. */
-  require(m: number, cell: number): void {
-    const pairs = (this.required[this.portions.topicOf[this.grid.row[cell]!]!] ??= [])
-    if (pairs.length === 0 || pairs[pairs.length - 2] !== m) pairs.push(m, cell)
-  }
-
-  /** Opens the required portions topic by topic, which keeps the edges of a row close together in memory. */
+  /** Adds the latent edges. Call it before the first `open`. */
   *build(): Work<void> {
     yield* forEach(this.grid.members, (members, c) => this.addClass(c, this.slotOf[members[0]!]!, members.length))
-    yield* forEach(this.required, (pairs = []) => {
-      for (let i = 0; i < pairs.length; i += 2) this.open(pairs[i]!, pairs[i + 1]!)
-    })
-    this.required.length = 0
   }
 
   private addClass(c: number, firstSlot: number, size: number): void {
@@ -99,7 +87,9 @@ export class LatentEdges {
     return this.grid.row[cell]! * this.width + this.grid.offRack[cell]! * this.blocks + (slot >> 5)
   }
 
-  private open(m: number, cell: number): void {
+  /** Opens the portion of member `m` that `cell` belongs to, and returns the last cell of that portion. */
+  open(m: number, cell: number): number {
+    const { bits } = this
     const { first, row } = this.grid
     const { topicOf } = this.portions
     const c = this.shares.classOf[m]!
@@ -108,8 +98,9 @@ export class LatentEdges {
     let from = cell
     while (from > first[c]! && topicOf[row[from - 1]!] === t) from--
     let to = from
-    for (; to < first[c + 1]! && topicOf[row[to]!] === t; to++) this.bits[this.wordOf(to, slot)]! &= ~(1 << (slot & 31))
+    for (; to < first[c + 1]! && topicOf[row[to]!] === t; to++) bits[this.wordOf(to, slot)]! &= ~(1 << (slot & 31))
     this.portions.addEdges(m, from, to)
+    return to - 1
   }
 
   /** Opens the portion that leads from row `r` to the node of a member. */

@@ -33,7 +33,9 @@ export class Network {
   private owned: Int32Array
   /** For each edge, the share (see `Shares`) whose count it carries, or -1. */
   private share: Int32Array
-  private readonly edgeCost: EdgeCost[] = []
+  /** For each edge, an index into `edgeCosts`. A network has only a few of those. */
+  private kind: Uint8Array
+  private readonly edgeCosts: EdgeCost[] = []
 
   /** @param edges how many edges to make room for at first */
   constructor(
@@ -49,6 +51,7 @@ export class Network {
     this.flow = new Int32Array(edges)
     this.owned = new Int32Array(edges)
     this.share = new Int32Array(edges)
+    this.kind = new Uint8Array(edges)
   }
 
   addNode(surplus: number, price: number): number {
@@ -68,7 +71,10 @@ export class Network {
   addEdge(from: number, to: number, edgeCost: EdgeCost, owned: number, flow: number, share = -1): void {
     const edge = this.edges++
     if (edge === this.flow.length) this.makeRoomForEdges()
-    this.edgeCost.push(edgeCost)
+    let kind = 0
+    while (kind < this.edgeCosts.length && this.edgeCosts[kind] !== edgeCost) kind++
+    if (kind === this.edgeCosts.length) this.edgeCosts.push(edgeCost)
+    this.kind[edge] = kind
     this.owned[edge] = owned
     this.flow[edge] = flow
     this.share[edge] = share
@@ -102,6 +108,7 @@ export class Network {
     this.flow = doubled(this.flow)
     this.owned = doubled(this.owned)
     this.share = doubled(this.share)
+    this.kind = doubled(this.kind)
   }
 
   hasSurplus(): boolean {
@@ -118,7 +125,7 @@ export class Network {
   }
 
   private setCosts(edge: number): void {
-    const { owned, other, slope } = this.edgeCost[edge]!
+    const { owned, other, slope } = this.edgeCosts[this.kind[edge]!]!
     const x = this.flow[edge]!
     const own = this.owned[edge]!
     this.cost[2 * edge] = (x < own ? owned : other) + slope * (2 * x + 1)
@@ -133,7 +140,7 @@ export class Network {
   }
 }
 
-function doubled<Numbers extends Int32Array | Float64Array>(numbers: Numbers): Numbers {
+function doubled<Numbers extends Uint8Array | Int32Array | Float64Array>(numbers: Numbers): Numbers {
   const longer = new (numbers.constructor as new (length: number) => Numbers)(2 * numbers.length)
   longer.set(numbers)
   return longer

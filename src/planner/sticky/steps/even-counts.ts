@@ -115,11 +115,11 @@ class EvenNetwork implements Portions {
     const { grid, network, latent, topics } = this
     const extras = topics.reduce((sum, topic) => sum + topic.extras, 0)
     network.surplus[this.hub] = -(extras % members.length)
+    yield* latent.build()
     yield* forEach(members, m => this.addMember(m, Math.floor(extras / members.length)))
     grid.topic.forEach((t, r) => {
       network.surplus[r] = isSplit(topics[t]!) ? grid.start[r + 1]! - grid.start[r]! : topics[t]!.extras
     })
-    yield* latent.build()
     yield* new MinCostFlow(network, latent).solve()
     network.addFlowTo(this.counts)
     return this.counts
@@ -134,11 +134,11 @@ class EvenNetwork implements Portions {
       const topic = topics[grid.topic[r]!]!
       const own = shares.own[firstShare + r]!
       if (isSplit(topic)) {
-        if (topic.quotient > 0 || own > 0) this.latent.require(m, firstCell + r)
+        if (topic.quotient > 0 || own > 0) r = this.latent.open(m, firstCell + r) - firstCell
         continue
       }
       if (topic.quotient > 0) this.counts[firstShare + r] = topic.quotient
-      if (topic.extras > 0 && own > topic.quotient) this.latent.require(m, firstCell + r)
+      if (topic.extras > 0 && own > topic.quotient) this.latent.open(m, firstCell + r)
     }
     this.network.surplus[this.firstMember + m] = -extras
     this.network.addEdge(this.firstMember + m, this.hub, free, 1, 0)

@@ -43,7 +43,7 @@ export function* pickPartitions(grid: Grid, shares: Shares, lacking: Int32Array,
 function sortKeysOfTakers(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
   const { byRow, first, members } = grid
   const sortKeys: number[] = []
-  let last = 0
+  let highest = 0
   let isInOrder = true
   for (let i = byRow.start[r]!; i < byRow.start[r + 1]!; i++) {
     const c = byRow.class[i]!
@@ -53,13 +53,14 @@ function sortKeysOfTakers(grid: Grid, { firstShare }: Shares, lacking: Int32Arra
       const m = classMembers[k]!
       for (let lacks = lacking[firstShare[m]! + place]!; lacks > 0; lacks--) {
         const key = load[m]!++ * load.length + m
-        if (key < last) isInOrder = false
-        last = key
+        if (key < highest) isInOrder = false
+        else highest = key
         sortKeys.push(key)
       }
     }
   }
-  return isInOrder ? sortKeys : new Float64Array(sortKeys).sort()
+  // Integers are sorted and divided faster.
+  return isInOrder ? sortKeys : new (highest < 2 ** 31 ? Int32Array : Float64Array)(sortKeys).sort()
 }
 
 /**
