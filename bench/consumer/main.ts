@@ -1,7 +1,7 @@
 /**
  * Measures throughput, CPU, latency and memory of a single consumer, with this package and with stock kafkajs.
  *
- *     npm run bench:consumer -- [--only ROW,ROW] [--runs 3] [--backlogs | --other-clients [--sides SIDE,SIDE]]
+ *     npm run bench:consumer -- [--only ROW,ROW] [--runs 3] [--backlogs | --low-traffic | --other-clients [--sides SIDE,SIDE]]
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
@@ -14,17 +14,19 @@ import { type Broker, createTopic, ensureBacklog, sendRecord, startBroker, withT
 import { startChild } from '../live/child'
 import { compare, comparisonOptions, comparisonTable, inTurns, otherClientsOptions } from '../live/compare'
 import { type Cell, figure, medianAndRange, origin, select, table } from '../live/page'
+import { atLowTraffic } from './low-traffic'
 import { backlogRows, type Figures, type Row, rows, rowsOfAllClients, steady, units } from './rows'
 import type { ServiceCommands } from './service'
 import { allSides, type Client } from './sides'
 
 const parse = (args: string[]) =>
-  parseArgs({ args, options: { ...comparisonOptions, ...otherClientsOptions, backlogs: { type: 'boolean' } } }).values
+  parseArgs({ args, options: { ...comparisonOptions, ...otherClientsOptions, backlogs: { type: 'boolean' }, 'low-traffic': { type: 'boolean' } } }).values
 type Options = ReturnType<typeof parse>
 
 async function main(argv: string[]): Promise<number> {
   const options = parse(argv)
   if (options.backlogs) console.log(await inBacklogs(argv, options))
+  else if (options['low-traffic']) console.log(await atLowTraffic(argv, options.only, Number(options.runs)))
   else console.log(await (options['other-clients'] ? besideOtherClients : besideStock)(argv, options))
   return 0
 }

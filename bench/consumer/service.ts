@@ -14,6 +14,9 @@ let finish: (figures: Figures) => void
 let figures: Promise<Figures>
 const loopDelay = monitorEventLoopDelay({ resolution: 1 })
 
+/** Measures as many further records as the first time. */
+let repeat: () => void
+
 let received = 0
 let onReceived = () => {}
 
@@ -34,6 +37,10 @@ function handlerFor({ delay, load, traffic }: Row) {
   startClock()
   let handled = -warmUp
   let calls = 0
+  repeat = () => {
+    handled = -1
+    waits.length = 0
+  }
   return async (partition: number, messages: Received[]) => {
     if (handled >= records) return
     received += messages.length
@@ -85,9 +92,16 @@ async function startConfluent({ folder, settings }: OtherClient, { broker, group
   await consumer.run(runConfigFor(row))
 }
 
-async function startPlatformatic({ folder, settings }: OtherClient, { broker, groupId, topic, row }: Job) {
+async function startPlatformatic({ folder, settings }: OtherClient, { broker, credentials, groupId, topic, row }: Job) {
   const { Consumer } = createRequire(`${folder}/`)('@platformatic/kafka')
-  const client = new Consumer({ clientId: 'platformatic', bootstrapBrokers: [broker], groupId, ...settings })
+  const security = credentials && { tls: credentials.ssl, sasl: { ...credentials.sasl, mechanism: 'PLAIN' } }
+  const client = new Consumer({
+    clientId: 'platformatic',
+    bootstrapBrokers: [broker],
+    groupId,
+    ...security,
+    ...settings,
+  })
   const stream: Readable = await client.consume({ topics: [topic], mode: 'earliest' })
   const handle = handlerFor(row)
   // This client has no batches. A `data` listener is the fastest way to read it, and the one in its own benchmark.
@@ -130,6 +144,10 @@ const commands = {
     // The monitor learns of the last stall only when its timer runs again.
     await sleep(2)
     return { ...measured, longestStall: loopDelay.max / 1e6 }
+  },
+  measureAgain(): Promise<Figures> {
+    repeat()
+    return new Promise(resolve => (finish = resolve))
   },
   async countRequests(): Promise<Figures> {
     let requests = 0

@@ -2,21 +2,25 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { startKafka } from '../../test/support/kafka'
+import { startSecuredKafka } from '../../test/support/secured'
 import { createTopics } from '../../test/support/topics'
 import { now, sleep, until } from '../../test/support/wait'
 
 export type Broker = Awaited<ReturnType<typeof startBroker>>
 
 /** The broker needs no teardown: watchdog.ts removes it when the benchmark exits. */
-export async function startBroker() {
+export async function startBroker(isSecured?: true) {
   // The test broker's default heap of 256 MB is too small for thousands of partitions.
   process.env._JAVA_OPTIONS ??= '-Xms1g -Xmx1g'
-  const { brokers } = await startKafka({ asProcesses: true })
-  const client = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
+  const { brokers, credentials, remove } = await (isSecured
+    ? startSecuredKafka({ properties: { 'connections.max.reauth.ms': '0' } })
+    : startKafka({ asProcesses: true }))
+  const client = new Kafka({ brokers, ...credentials, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
   const admin = client.admin()
   const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner })
   await Promise.all([admin.connect(), producer.connect()])
-  return { address: brokers[0]!, admin, producer }
+  const close = () => Promise.all([admin.disconnect(), producer.disconnect()]).then(remove)
+  return { address: brokers[0]!, isSecured, credentials, admin, producer, remove: close }
 }
 
 export async function createTopic({ admin }: Broker, topic: string, partitions: number): Promise<void> {

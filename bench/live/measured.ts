@@ -1,5 +1,6 @@
 /** Helpers for the child processes whose CPU and memory the benchmarks measure. */
 import type { ConsumerConfig } from 'kafkajs'
+import type { KafkaAddress } from '../../test/support/kafka'
 import { routedSockets } from '../../test/support/proxy'
 
 /** `ours` is kafkajs with this package's cooperative assignor, and `stock` is kafkajs without it. */
@@ -23,6 +24,7 @@ export interface Target {
   broker: string
   groupId: string
   clientId?: string
+  credentials?: KafkaAddress['credentials']
   routes?: Record<number, number>
   /** Options for the package's assignor. */
   options?: object
@@ -35,7 +37,7 @@ export function consumerOf(target: Target, config?: Partial<ConsumerConfig>) {
   const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
   const client = { brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING }
-  const kafka = new Kafka({ ...client, ...(routes && { socketFactory: routedSockets(routes) }) })
+  const kafka = new Kafka({ ...client, ...target.credentials, ...(routes && { socketFactory: routedSockets(routes) }) })
   const assigners = sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor(options)] }
   return kafka.consumer({ groupId, ...config, ...assigners })
 }
