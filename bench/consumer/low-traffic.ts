@@ -46,32 +46,35 @@ ${table([`median (range) of ${runs}`, 'this package', 'Platformatic', 'ratio'], 
 }
 
 /**
- * Returns the figures of each run and client. The clients read the same records at the same time, each in a process and
- * a group of its own, so whatever else happens on the machine hits all alike.
+ * Returns the figures of each run and client. The clients run at the same time, so whatever else happens on the machine
+ * hits all alike. But each has its own topic, whose records come between those of the others. If one record woke all
+ * clients, the first would fill the processor's caches for the rest.
  */
-export async function measureTogether(broker: Broker, traffic: Traffic, clients: Client[], node: string, runs: number) {
-  const topic = randomUUID()
-  await createTopic(broker, topic, traffic.partitions)
-  const children = clients.map(() => startChild<ServiceCommands>('bench/consumer/service.ts', node))
+async function measureTogether(broker: Broker, traffic: Traffic, clients: Client[], node: string, runs: number) {
+  const { partitions, perSecond, warmUpRecords } = traffic
   const row: Row = { load: 'steady', traffic, shows: [] }
-  const target = { broker: broker.address, credentials: broker.credentials, topic, row }
+  const target = { broker: broker.address, credentials: broker.credentials, row }
+  const sides = clients.map(client => ({
+    client,
+    topic: randomUUID(),
+    child: startChild<ServiceCommands>('bench/consumer/service.ts', node),
+  }))
+  const warmUp = async ({ client, topic, child }: (typeof sides)[number]) => {
+    await createTopic(broker, topic, partitions)
+    await child.call('start', { ...target, client, topic, groupId: topic })
+    for (let sent = 0; sent < warmUpRecords; sent++)
+      await Promise.all([sendRecord(broker, topic, sent % partitions), child.call('untilReceived', sent + 1)])
+  }
   try {
-    await Promise.all(
-      children.map((child, i) => child.call('start', { ...target, client: clients[i]!, groupId: randomUUID() })),
-    )
-    for (let sent = 0; sent < traffic.warmUpRecords; sent++) {
-      const received = children.map(child => child.call('untilReceived', sent + 1))
-      await Promise.all([sendRecord(broker, topic, sent % traffic.partitions), ...received])
-    }
-    return await withTraffic(broker, { ...traffic, topics: [topic] }, async () => {
+    await Promise.all(sides.map(warmUp))
+    const all = { topics: sides.map(({ topic }) => topic), partitions, perSecond: perSecond * sides.length }
+    return await withTraffic(broker, { ...all, alternatesTopics: true }, async () => {
       const results: Figures[][] = []
-      while (results.length < runs)
-        results.push(
-          await Promise.all(children.map(child => child.call(results.length > 0 ? 'measureAgain' : 'figures'))),
-        )
+      for (let run = 0; run < runs; run++)
+        results.push(await Promise.all(sides.map(({ child }) => child.call(run > 0 ? 'measureAgain' : 'figures'))))
       return results
     })
   } finally {
-    await Promise.all(children.map(child => child.kill()))
+    await Promise.all(sides.map(({ child }) => child.kill()))
   }
 }

@@ -76,6 +76,8 @@ export interface Traffic {
   /** The partition count of each topic. */
   partitions: number
   perSecond: number
+  /** Sends each record to the next topic. Otherwise all partitions of one topic get a record first. */
+  alternatesTopics?: true
 }
 
 /** Produces a record whose value is the time (`now()`, in ms), from which the consumer computes the latency. */
@@ -91,8 +93,10 @@ export async function withTraffic<T>(broker: Broker, traffic: Traffic, measure: 
     for (let sent = 0; measuring; sent++) {
       const earlyMs = start + (sent * 1000) / perSecond - now()
       if (earlyMs > 0) await sleep(earlyMs)
-      const topic = topics[Math.floor(sent / partitions) % topics.length]!
-      await sendRecord(broker, topic, sent % partitions)
+      const [topicTurn, partitionTurn] = traffic.alternatesTopics
+        ? [sent, Math.floor(sent / topics.length)]
+        : [Math.floor(sent / partitions), sent]
+      await sendRecord(broker, topics[topicTurn % topics.length]!, partitionTurn % partitions)
     }
   }
   const [result] = await Promise.all([measure().finally(() => (measuring = false)), send()])

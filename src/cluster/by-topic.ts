@@ -3,22 +3,29 @@ import { retriableError } from './failures'
 import type { ByTopic, PartitionResults } from './requests'
 
 /** Groups partition entries by topic, which is how Kafka requests list them. */
-export const byTopic = <Item extends { readonly topic: string }, Entry>(
+export function byTopic<Item extends { readonly topic: string }, Entry>(
   items: Iterable<Item>,
   entryOf: (item: Item) => Entry,
-): ByTopic<Entry> =>
-  [...groupBy(items, ({ topic }) => topic)].map(([topic, group]) => ({ topic, partitions: group.map(entryOf) }))
+): ByTopic<Entry> {
+  const topics: ByTopic<Entry> = []
+  groupBy(items, topicOf).forEach((group, topic) => {
+    topics.push({ topic, partitions: group.map(entryOf) })
+  })
+  return topics
+}
+
+const topicOf = ({ topic }: { readonly topic: string }) => topic
 
 /** A partition's name as Kafka's tools print it, such as `orders-3`. */
 export const nameOf = (topic: string, partition: number | string): string => `${topic}-${partition}`
 
 /** Indexes the per-partition results of a response by partition name, such as `orders-3`. */
-export const byName = <Result>({ responses }: PartitionResults<Result>) =>
-  new Map(
-    responses.flatMap(({ topic, partitions }) =>
-      partitions.map(each => [nameOf(topic, each.partition), each] as const),
-    ),
-  )
+export function byName<Result>({ responses }: PartitionResults<Result>) {
+  const results = new Map<string, PartitionResults<Result>['responses'][number]['partitions'][number]>()
+  for (const { topic, partitions } of responses)
+    for (const each of partitions) results.set(nameOf(topic, each.partition), each)
+  return results
+}
 
 /** The error of one partition in a response, if any. A partition that the response omits gets a retriable error. */
 export const errorOf = (result: { error?: unknown } | undefined): unknown =>

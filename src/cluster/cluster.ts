@@ -1,4 +1,5 @@
-import { Condition, now, whileOverdue, within } from '../support/timing'
+import { whileOverdue } from '../support/alarm'
+import { Condition, now, within } from '../support/timing'
 import { legalName } from './codes'
 import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from './connection'
 import { Backoff, backoffMs, connectionClosed, kindOf, typeOf } from './failures'

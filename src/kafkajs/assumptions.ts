@@ -31,7 +31,7 @@ const assumptions = {
   connection: [
     ...['send', 'connect', 'disconnect', 'isConnected', 'rejectRequests', 'chunks', 'bytesBuffered', 'bytesNeeded'],
     ...['requestQueue.scheduleCheckPendingRequests', 'requestQueue.pending', 'requestQueue.throttledUntil'],
-    ...['processData', 'requestQueue.inflight', 'requestQueue.fulfillRequest'],
+    ...['requestQueue.scheduleRequestTimeoutCheck', 'requestQueue.sendSocketRequest', 'requestQueue.inflight'],
   ],
   runner: [
     ...['start', 'stop', 'commitOffsets', 'onCrash', 'retrier', 'logger.error'],

@@ -78,7 +78,7 @@ export function patchPools({ connectionPoolBuilder: builder }: KafkaJSCluster, w
   const buildPool: BuildPool = async (address, stepsOfSocket) => {
     const built = await (address || !functions ? build(address) : functions.call('brokers', build))
     for (const [i, connection] of built.pool.entries())
-      patchConnection(connection, workarounds, i === 0 ? stepsOfSocket?.(connection) : undefined)
+      patchConnection(connection, workarounds, i === 0 ? stepsOfSocket : undefined)
     return built
   }
   builder.build = address => buildPool(address)
@@ -92,13 +92,16 @@ function patchConnection(
 ): void {
   const isAsAssumed = failedAssumptions({ connection }).length === 0
   const workarounds = isAsAssumed ? allWorkarounds : undefined
-  const closeIfSilent = isAsAssumed ? socket?.closeIfSilent : undefined
   const reconnects = workarounds && resetOnReconnect(connection)
   wrap(connection, 'connect', [socket?.refuseIfClosed, reconnects?.connect, workarounds?.functions?.connect])
   wrap(connection, 'disconnect', [reconnects?.disconnect])
-  wrap(connection, 'send', [socket?.muteWhileOpening, closeIfSilent, workarounds?.goneTopics.send])
-  wrap(connection, 'processData', [socket && isAsAssumed ? keepFetchInPieces(connection) : undefined])
-  wrap(connection.requestQueue, 'scheduleCheckPendingRequests', [workarounds && stopIdlePolling(connection)])
+  wrap(connection, 'send', [socket?.send ?? workarounds?.goneTopics.send])
+  const { requestQueue } = connection
+  const idle = workarounds && stopIdlePolling(connection)
+  wrap(requestQueue, 'scheduleCheckPendingRequests', [idle?.scheduleCheckPendingRequests])
+  wrap(requestQueue, 'scheduleRequestTimeoutCheck', [idle?.scheduleRequestTimeoutCheck])
+  wrap(requestQueue, 'sendSocketRequest', [idle?.sendSocketRequest])
+  wrap(requestQueue, 'destroy', [idle?.destroy])
   workarounds?.functions?.guardSasl(connection)
   guardLogger(connection.logger)
   guardLogger(connection.requestQueue?.logger)

@@ -73,7 +73,7 @@ export class Starts {
     for (const { topic, partitions } of request.topics)
       for (const { partition, fetchOffset } of partitions) {
         const name = nameOf(topic, partition)
-        if (this.positions.has(name)) this.positions.set(name, fetchOffset)
+        if (this.positions.has(name)) this.positions.set(name, String(fetchOffset))
       }
     return broker.fetch(request)
   }

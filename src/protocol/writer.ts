@@ -1,10 +1,11 @@
 import type { PartitionList } from './types'
 
 const utf8 = new TextEncoder()
+const initialBytes = 256
 
 /** Writes Kafka's primitive protocol types (integers, strings, bytes and arrays) into a buffer that grows as needed. */
 export class Writer {
-  private bytes = new Uint8Array(256)
+  private bytes = new Uint8Array(initialBytes)
   private view = new DataView(this.bytes.buffer)
   private offset = 0
 
@@ -12,12 +13,30 @@ export class Writer {
     return this.bytes.slice(0, this.offset)
   }
 
+  get length(): number {
+    return this.offset
+  }
+
+  copyTo(target: Uint8Array, at: number): void {
+    target.set(this.bytes.subarray(0, this.offset), at)
+  }
+
+  /** Makes the writer empty, so that it can be used again. It does not keep a large buffer. */
+  clear(): void {
+    this.offset = 0
+    if (this.bytes.length > 2 ** 16) this.use(new Uint8Array(initialBytes))
+  }
+
+  private use(bytes: Uint8Array<ArrayBuffer>): void {
+    this.bytes = bytes
+    this.view = new DataView(bytes.buffer)
+  }
+
   private makeRoom(size: number): void {
     if (this.offset + size <= this.bytes.length) return
     const larger = new Uint8Array(2 * (this.offset + size))
     larger.set(this.bytes)
-    this.bytes = larger
-    this.view = new DataView(larger.buffer)
+    this.use(larger)
   }
 
   boolean(value: boolean): void {
@@ -30,6 +49,11 @@ export class Writer {
     if (value >= 0x80) this.unsignedVarint(value >>> 7)
   }
 
+  int8(value: number): void {
+    this.makeRoom(1)
+    this.view.setInt8(this.offset++, value)
+  }
+
   int16(value: number): void {
     this.makeRoom(2)
     this.view.setInt16(this.offset, value)
@@ -40,6 +64,12 @@ export class Writer {
     this.makeRoom(4)
     this.view.setInt32(this.offset, value)
     this.offset += 4
+  }
+
+  int64(value: bigint): void {
+    this.makeRoom(8)
+    this.view.setBigInt64(this.offset, value)
+    this.offset += 8
   }
 
   string(value: string): void {
@@ -76,7 +106,7 @@ export class Writer {
     if (value) this.raw(value)
   }
 
-  private raw(value: Uint8Array): void {
+  raw(value: Uint8Array): void {
     this.makeRoom(value.length)
     this.bytes.set(value, this.offset)
     this.offset += value.length

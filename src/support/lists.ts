@@ -35,3 +35,9 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
   }
   return groups
 }
+
+/** Removes an item from a list that is short, or whose items mostly leave in their order. */
+export function remove<Item>(items: Item[], item: Item): void {
+  if (items[0] === item) items.shift()
+  else if (items.includes(item)) items.splice(items.indexOf(item), 1)
+}

@@ -47,28 +47,6 @@ export async function within<Value>(promise: Promise<Value>, ms: number): Promis
   }
 }
 
-/** Waits for `promise`. If it takes longer than `dueMs`, calls `onOverdue`, and again every `everyMs`. */
-export async function whileOverdue<Value>(
-  promise: Promise<Value>,
-  { dueMs, everyMs = dueMs }: { dueMs: number; everyMs?: number },
-  onOverdue: () => void,
-): Promise<Value> {
-  let isSettled = false
-  const overdue = () => {
-    timer = timers.setTimeout(overdue, everyMs)
-    // Node runs timers before it reads sockets, so in a busy process the awaited response may have arrived but be
-    // unread. `setImmediate` lets Node read the sockets first, which avoids a needless `onOverdue` call.
-    timers.setImmediate(() => isSettled || onOverdue())
-  }
-  let timer = timers.setTimeout(overdue, Math.min(dueMs, maxDelayMs))
-  try {
-    return await promise
-  } finally {
-    isSettled = true
-    timers.clearTimeout(timer)
-  }
-}
-
 export const yieldToEventLoop = (): Promise<void> => new Promise(resolve => timers.setImmediate(resolve))
 
 /** A condition variable: waiters check their condition again after each `notify()`. */

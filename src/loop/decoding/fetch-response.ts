@@ -4,7 +4,6 @@ import { fieldsOf } from './response-fields'
 
 /** The size and the correlation id, which precede a response's body. */
 const responseHeaderBytes = 8
-const noRecords = { records: Buffer.alloc(0), nextOffset: -1n, firstEpoch: -1, lastEpoch: -1 }
 
 /**
  * Parses a Fetch response of versions 0 to 11, and leaves its records encoded. kafkajs' own decoder is not used for two
@@ -35,12 +34,12 @@ export function readFetchResponse(bytes: Buffer | readonly Buffer[], version: nu
   })
 
   const throttleTime = version >= 1 ? int32() : 0
-  // Skip the error code (2 bytes) and the id (4 bytes) of the fetch session. kafkajs never opens a fetch session.
-  if (version >= 7) skip(6)
+  const errorCode = version >= 7 ? int16() : 0
+  const sessionId = version >= 7 ? int32() : 0
   const responses = array(() => ({ topic: string(), partitions: array(readPartition) }))
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
   // client has to wait for the throttle time (KIP-219), which kafkajs does if `clientSideThrottleTime` is set.
-  return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, responses, toJSON }
+  return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, errorCode, sessionId, responses, toJSON }
 }
 
 /** kafkajs logs the response if KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS is set, and JSON cannot express a bigint. */

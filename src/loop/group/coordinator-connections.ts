@@ -3,8 +3,9 @@ import { coordinatorTypes } from '../../cluster/codes'
 import type { Connection } from '../../cluster/connection'
 import { connectionClosed, isCoordinatorUnavailable, isHangUp, kindOf } from '../../cluster/failures'
 import type { Address, Broker } from '../../cluster/requests'
+import { OverdueWatch, whileOverdue } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
-import { Condition, now, whileOverdue } from '../../support/timing'
+import { Condition, now } from '../../support/timing'
 
 /** While a request is unanswered, FindCoordinator is sent at this interval, in case the coordinator has moved. */
 export const coordinatorOverdueMs = 1000
@@ -43,6 +44,7 @@ export class CoordinatorConnections {
   isClosed = true
   private instanceId: string | null = null
   private channels: Channels | null = null
+  private readonly overdue = new OverdueWatch()
   private lookup: Promise<void> | null = null
   private lastHeartbeatOn: Role = 'join'
   /** The unanswered JoinGroup or SyncGroup, and the connection that is being opened to repeat it. */
@@ -78,12 +80,14 @@ export class CoordinatorConnections {
   /** Closes both connections. The requests in flight are rejected, and so is every new one until `open()` is called. */
   close(): void {
     this.isClosed = true
+    this.overdue.close()
     this.disconnect()
   }
 
   /** Sends a request on `main`, without retries. */
-  async send<Response>(request: Request<Response>): Promise<Response> {
-    return this.sendOn(this.channels ?? (await this.find()), 'main', request)
+  send<Response>(request: Request<Response>): Promise<Response> {
+    if (this.channels) return this.sendOn(this.channels, 'main', request)
+    return this.find().then(channels => this.sendOn(channels, 'main', request))
   }
 
   /** Whether a heartbeat could be sent without waiting behind another heartbeat, a JoinGroup or a SyncGroup. */
@@ -159,11 +163,10 @@ export class CoordinatorConnections {
     const channel = channels[role]
     const { connection } = channel
     channel.inFlight++
+    const dueMs = kind === 'round' ? livenessMs : coordinatorOverdueMs
+    const watched = this.overdue.begin(dueMs, dueMs, kind === 'round' ? this.checkLiveness : this.findAgain)
     try {
-      const sent = connection.send(request, kind)
-      const response = await (kind === 'round'
-        ? whileOverdue(sent, { dueMs: livenessMs }, () => this.send(this.ask).catch(() => {}))
-        : whileOverdue(sent, { dueMs: coordinatorOverdueMs }, () => this.findAgain()))
+      const response = await connection.send(request, kind)
       this.reached(role)
       return response
     } catch (error) {
@@ -174,9 +177,12 @@ export class CoordinatorConnections {
       else this.reached(role)
       throw error
     } finally {
+      this.overdue.end(watched)
       channel.inFlight--
     }
   }
+
+  private readonly checkLiveness = () => void this.send(this.ask).catch(() => {})
 
   private reached(role: Role): void {
     if (this.cut !== role) this.cut = null
@@ -214,7 +220,7 @@ export class CoordinatorConnections {
    * Looks the coordinator up again in the background. Requests do not wait for this lookup, because it may need a new
    * socket while the connections to the coordinator still work.
    */
-  findAgain(): void {
+  readonly findAgain = (): void => {
     if (this.channels) this.find().catch(() => {})
   }
 

@@ -308,16 +308,15 @@ export class Coordinator {
     this.connections.failed(error)
   }
 
-  private async unlessFenced<Response>(response: Promise<Response>): Promise<Response> {
-    const { memberId } = this
-    try {
-      return await response
-    } catch (error) {
+  private unlessFenced<Response>(response: Promise<Response>): Promise<Response> {
+    const { memberId, instanceId } = this
+    if (!instanceId) return response
+    return response.catch(error => {
       // FENCED_INSTANCE_ID normally means that another process uses this instance id, which is fatal. But if `memberId`
       // has changed meanwhile, the request merely carried this member's own previous id, and can be retried.
-      if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
+      if (isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
       throw error
-    }
+    })
   }
 
   private fenced(): Error {

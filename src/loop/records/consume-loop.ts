@@ -106,8 +106,8 @@ export class ConsumeLoop implements PartitionConsumer {
     this.starts.update(changed)
     this.run.inBackground(() => this.lookups.update(changed))
     const started = this.workers.update(changed)
-    if (!isAll) this.fetcher.noteChanges([...changed, ...started])
-    if (isAll || this.fetcher.isUpdateDue) this.fetcher.update()
+    if (!isAll) this.fetcher.noteChanges(changed.concat(started))
+    if (isAll || this.fetcher.isUpdateDue) this.fetcher.update(isAll)
   }
 
   /** Called after each JoinGroup/SyncGroup round, with the partitions that this member has gained in it. */

@@ -55,7 +55,7 @@ export class PartitionState {
   lastTurn = -Math.random()
   /** When the partition's latest `Turn` ended, by `now()`. */
   turnEndedAt = Number.NEGATIVE_INFINITY
-  /** Counts END_BATCH_PROCESS events, so `FetchEvents` can tell if a batch has ended since the last FETCH_START. */
+  /** Counts the END_BATCH_PROCESS events that `FetchEvents` has not seen yet. */
   batchesEnded = 0
 
   constructor(

@@ -9,6 +9,9 @@ import type { PartitionState } from './partition-state'
 import { PartitionCounts } from './positions/partition-counts'
 import type { Service } from './service'
 
+/** How often all partitions are looked at, for the changes that wake nobody, such as the expiry of a read replica. */
+export const reviewMs = 4000
+
 /**
  * A *turn* is the period in which one worker (see `Workers`) handles one partition: one `eachBatch` call, or a series
  * of `eachMessage` calls.
@@ -47,6 +50,8 @@ export class RunState {
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
   handledAt = 0
+  /** When the last pass over all partitions was made. */
+  private reviewedAt = now()
   private timer: NodeJS.Timeout | undefined
   private timerAt = Number.POSITIVE_INFINITY
   /** The partitions that the next call of `update` has to look at; null if no call is scheduled. */
@@ -115,13 +120,27 @@ export class RunState {
    */
   wake(state?: PartitionState): void {
     if (this.isStopped) return
-    if (!this.changed) timers.setImmediate(() => this.inBackground(() => this.pass()))
-    this.changed = state && this.changed !== 'all' ? (this.changed ?? new Set<PartitionState>()).add(state) : 'all'
+    const changed = this.schedulePass()
+    if (!state) this.changed = 'all'
+    else if (changed !== 'all') changed.add(state)
   }
 
-  private pass(): void {
+  /** Schedules a pass, so that the next Fetch is sent. It is one over all partitions if there was none for `reviewMs`. */
+  fetchEnded(): void {
+    if (now() - this.reviewedAt >= Math.min(reviewMs, this.cluster.maxAgeMs / 4)) this.wake()
+    else if (!this.isStopped) this.schedulePass()
+  }
+
+  private schedulePass(): Set<PartitionState> | 'all' {
+    if (!this.changed) timers.setImmediate(this.inBackground, this.pass)
+    this.changed ??= new Set()
+    return this.changed
+  }
+
+  private readonly pass = (): void => {
     const { changed } = this
     this.changed = null
+    if (changed === 'all') this.reviewedAt = now()
     if (changed && !this.isStopped)
       this.update([...(changed === 'all' ? this.partitions.values() : changed)], changed === 'all')
   }

@@ -5,7 +5,7 @@ import type { Reporter } from '../../report/reporter'
 import type { InBackground } from '../../support/background'
 import { now } from '../../support/timing'
 import { BrokerSockets } from './broker-sockets'
-import { closeSilentConnections } from './silent-connections'
+import { silenceWatches } from './silent-connections'
 import { type BuildPool, closed, type Socket } from './socket'
 import { WrongBrokerSeries } from './wrong-broker'
 
@@ -27,13 +27,13 @@ export function connectionsOf(
   inBackground: InBackground,
   reporter?: Reporter,
 ) {
-  const closeIfSilent = closeSilentConnections(sessionMs, inBackground)
+  const watchSilence = silenceWatches(sessionMs, inBackground)
   const brokers = new Map<string, BrokerSockets>()
   const connect: Connect = (address, options = {}) => {
     for (const [key, sockets] of brokers) if (sockets.isUnused) brokers.delete(key)
     const key = address ? keyOf(address) : 'bootstrap'
     if (!brokers.has(key))
-      brokers.set(key, new BrokerSockets({ cluster, address, buildPool, closeIfSilent }, inBackground, reporter))
+      brokers.set(key, new BrokerSockets({ cluster, address, buildPool, watchSilence }, inBackground, reporter))
     return new BrokerConnection(brokers.get(key)!, options)
   }
   const disconnect = () => {

@@ -1,7 +1,7 @@
-import type { KafkaJSConnection, ProtocolRequest } from '../../kafkajs/internals'
-import type { Step } from '../../kafkajs/steps'
+import type { KafkaJSConnection } from '../../kafkajs/internals'
+import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
-import { maxOf } from '../../support/lists'
+import { remove } from '../../support/lists'
 import { maxDelayMs, now, timers } from '../../support/timing'
 
 /** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
@@ -23,10 +23,9 @@ class LearnedTimeouts {
   private readonly byApi = new Map<string, { ms: number; expiresAt: number; isGuess: boolean }>()
 
   longestAt(time: number): number {
-    return maxOf(
-      [...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)),
-      0,
-    )
+    let longest = 0
+    for (const { ms, expiresAt } of this.byApi.values()) if (time < expiresAt) longest = Math.max(longest, ms)
+    return longest
   }
 
   /**
@@ -46,99 +45,125 @@ class LearnedTimeouts {
   }
 }
 
-/**
- * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
- * request after another waits on it for the whole `requestTimeout`. This workaround closes a connection if a response
- * is a few seconds overdue and no bytes arrive. The next request then opens a new socket. It is used only for this
- * package's own connections, whose requests are retried.
- */
-export function closeSilentConnections(
-  sessionMs: () => number,
-  inBackground: InBackground,
-): (connection: KafkaJSConnection) => Step<KafkaJSConnection['send']> {
+/** Returns a function that makes the `SilenceWatch` of a new connection. The watches share what they have learned. */
+export function silenceWatches(sessionMs: () => number, inBackground: InBackground) {
   const byBroker = new Map<string, LearnedTimeouts>()
   const usualMs = () => Math.min(silenceMs, sessionMs() / 3 || silenceMs)
   const learnedOf = (broker: string) => {
     if (!byBroker.has(broker)) byBroker.set(broker, new LearnedTimeouts())
     return byBroker.get(broker)!
   }
-
-  return connection => {
+  return (connection: KafkaJSConnection): SilenceWatch => {
     // Forget a broker's timeouts only well after they have expired, because they still apply to requests sent earlier.
     for (const [broker, timeouts] of byBroker) if (timeouts.longestAt(now() - rememberMs) === 0) byBroker.delete(broker)
-    /** Oldest first. A broker responds in the order of the requests, so only the oldest request is timed. */
-    const inFlight: ProtocolRequest[] = []
-    let timer: NodeJS.Timeout | undefined
-    let oldestSince = 0
-    /**
-     * If `timer` fires after `lateAt`, this process was blocked or suspended. `blockedAt` is when that was last seen.
-     * The duration of a request then says nothing about the broker's speed.
-     */
-    let lateAt = Number.POSITIVE_INFINITY
-    let blockedAt = Number.NEGATIVE_INFINITY
-    const learned = () => learnedOf(connection.broker)
-    const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
-
-    const watchOldest = (silentSince = now()) => {
-      timers.clearTimeout(timer)
-      timer = undefined
-      const [oldest] = inFlight
-      if (!oldest) return
-      const { socket } = connection
-      const bytesRead = socket?.bytesRead
-      const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned().longestAt(oldestSince))
-      const dueAt = silentSince + limitMs + mayWaitMs(oldest)
-      lateAt = dueAt + limitMs / 4
-      const check = () => {
-        if (timer !== thisTimer) return
-        const isLate = now() > lateAt
-        if (isLate) blockedAt = now()
-        const wasThrottled = connection.requestQueue.throttledUntil > Date.now() - limitMs - mayWaitMs(oldest)
-        // The timeout restarts if bytes have arrived, the broker has throttled this client, or the timer fired very
-        // late. A late timer means that this process was blocked or suspended, perhaps before it even sent the request.
-        if (socket?.bytesRead !== bytesRead || wasThrottled || isLate) return watchOldest()
-        // An OffsetCommit was sent after this timer started. The timer is set again with the longer timeout `commitMs`.
-        if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
-        learned().timedOut(oldest.request.apiName, limitMs)
-        // Destroying the socket with an error makes kafkajs log a connection error, and reject the requests in flight.
-        socket?.destroy(
-          Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
-        )
-      }
-      // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
-      const thisTimer = timers
-        .setTimeout(
-          () => timers.setImmediate(() => inBackground(check)),
-          Math.min(Math.max(0, dueAt - now()), maxDelayMs),
-        )
-        .unref()
-      timer = thisTimer
-    }
-
-    return async (send, request) => {
-      if (inFlight.push(request) === 1) {
-        oldestSince = now()
-        watchOldest()
-      }
-      try {
-        const response = await send(request)
-        if (now() <= lateAt && blockedAt <= oldestSince)
-          learned().responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
-        return response
-      } finally {
-        inFlight.splice(inFlight.indexOf(request), 1)
-        oldestSince = now()
-        watchOldest()
-      }
-    }
+    return new SilenceWatch(connection, () => learnedOf(connection.broker), usualMs, inBackground)
   }
 }
 
+interface Sent {
+  readonly apiName: string
+  /** For how long a healthy broker may hold the response back. */
+  readonly mayWaitMs: number
+}
+
+/** One period of waiting for the first bytes of the oldest request's response. Times are by `now()`. */
+interface Silence {
+  readonly since: number
+  readonly bytesRead: number | undefined
+  readonly limitMs: number
+  readonly dueAt: number
+  /** If the alarm rings after this, the process was blocked or suspended. */
+  readonly lateAt: number
+}
+
 /**
- * How long a healthy broker may hold a response back: JoinGroup and SyncGroup wait for other members, a Fetch for
- * records, and SaslAuthenticate for an identity provider. `ServiceFunctions` limits the time to authenticate.
+ * JoinGroup and SyncGroup wait for other members, and SaslAuthenticate for an identity provider. `ServiceFunctions`
+ * limits the time to authenticate.
  */
-function mayWaitMs({ request: { apiName }, requestTimeout = 0 }: ProtocolRequest): number {
-  if (['JoinGroup', 'SyncGroup', 'SaslAuthenticate'].includes(apiName)) return maxDelayMs
-  return apiName === 'Fetch' ? requestTimeout : 0
+const waitForOthers = new Set(['JoinGroup', 'SyncGroup', 'SaslAuthenticate'])
+
+/**
+ * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
+ * request after another waits on it for the whole `requestTimeout`. This class closes a connection if a response is a
+ * few seconds overdue and no bytes arrive. The next request then opens a new socket. It is used only for this package's
+ * own connections, whose requests are retried.
+ */
+export class SilenceWatch {
+  /** Oldest first. A broker responds in the order of the requests, so only the oldest request is timed. */
+  private readonly inFlight: Sent[] = []
+  private silence: Silence | undefined
+  private oldestSince = 0
+  /** When the process was last seen to be blocked. A request's duration then says nothing about the broker's speed. */
+  private blockedAt = Number.NEGATIVE_INFINITY
+  private readonly alarm = new Alarm(time => {
+    const { silence } = this
+    if (!silence) return
+    if (time < silence.dueAt) this.alarm.ringBy(silence.dueAt)
+    // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
+    else timers.setImmediate(() => this.inBackground(() => silence === this.silence && this.check(silence)))
+  })
+
+  constructor(
+    private readonly connection: KafkaJSConnection,
+    private readonly learned: () => LearnedTimeouts,
+    private readonly usualMs: () => number,
+    private readonly inBackground: InBackground,
+  ) {}
+
+  /** @param waitMs for how long the request itself lets the broker wait */
+  sent(apiName: string, waitMs: number): Sent {
+    const request = { apiName, mayWaitMs: waitForOthers.has(apiName) ? maxDelayMs : waitMs }
+    if (this.inFlight.push(request) === 1) this.watchOldest((this.oldestSince = now()))
+    return request
+  }
+
+  answered(request: Sent): void {
+    const time = now()
+    if (time <= (this.silence?.lateAt ?? time) && this.blockedAt <= this.oldestSince)
+      this.learned().responded(request.apiName, time - this.oldestSince - request.mayWaitMs, this.usualMs())
+    this.ended(request, time)
+  }
+
+  ended(request: Sent, time = now()): void {
+    remove(this.inFlight, request)
+    this.watchOldest((this.oldestSince = time))
+  }
+
+  close(): void {
+    this.alarm.clear()
+  }
+
+  private get hasCommit(): boolean {
+    return this.inFlight.some(({ apiName }) => apiName === 'OffsetCommit')
+  }
+
+  private watchOldest(since: number): void {
+    const oldest = this.inFlight[0]
+    this.silence = undefined
+    if (!oldest) return
+    const limitMs = Math.max(this.hasCommit ? commitMs : this.usualMs(), this.learned().longestAt(this.oldestSince))
+    const dueAt = since + limitMs + oldest.mayWaitMs
+    this.silence = { since, bytesRead: this.connection.socket?.bytesRead, limitMs, dueAt, lateAt: dueAt + limitMs / 4 }
+    this.alarm.ringBy(dueAt)
+  }
+
+  private check({ since, bytesRead, limitMs, lateAt }: Silence): void {
+    const { socket, requestQueue } = this.connection
+    const oldest = this.inFlight[0]!
+    const isLate = now() > lateAt
+    if (isLate) this.blockedAt = now()
+    const wasThrottled = requestQueue.throttledUntil > Date.now() - limitMs - oldest.mayWaitMs
+    // The timeout restarts if bytes have arrived, the broker has throttled this client, or the alarm rang very late.
+    // That means that this process was blocked or suspended, perhaps before it even sent the request.
+    if (socket?.bytesRead !== bytesRead || wasThrottled || isLate) this.watchOldest(now())
+    // An OffsetCommit was sent during this silence, so the longer timeout `commitMs` applies.
+    else if (limitMs < commitMs && this.hasCommit) this.watchOldest(since)
+    else {
+      this.learned().timedOut(oldest.apiName, limitMs)
+      // Destroying the socket with an error makes kafkajs log a connection error, and reject the requests in flight.
+      socket?.destroy(
+        Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
+      )
+    }
+  }
 }

@@ -4,11 +4,14 @@ import type { Address, Broker, PartitionResults } from '../../cluster/requests'
 import type { ConnectionPool, KafkaJSBroker, KafkaJSCluster, KafkaJSConnection } from '../../kafkajs/internals'
 import type { Step } from '../../kafkajs/steps'
 import type { InBackground } from '../../support/background'
+import { remove } from '../../support/lists'
 import { now, timers } from '../../support/timing'
 import { epochEndsOf } from '../decoding/epoch-ends'
 import { withLeaderEpochs } from '../decoding/leader-epochs'
 import { withStableOffsets } from '../decoding/stable-offsets'
-import { adapt, keepMemberId, withOptions } from './request-adapters'
+import { adapt, keepMemberId, recordRequestsOf, withOptions } from './request-adapters'
+import type { SilenceWatch } from './silent-connections'
+import { Wire } from './wire'
 import type { WrongBrokerSeries } from './wrong-broker'
 
 /** A socket that is idle for this long has expired: a firewall or load balancer may silently drop it. */
@@ -32,14 +35,13 @@ export interface Sender {
 /** What a socket adds to the methods of its kafkajs connection. */
 export interface SocketSteps {
   readonly refuseIfClosed: Step<KafkaJSConnection['connect']>
-  readonly muteWhileOpening: Step<KafkaJSConnection['send']>
-  readonly closeIfSilent: Step<KafkaJSConnection['send']>
+  readonly send: Step<KafkaJSConnection['send']>
 }
 
 /** Builds an unconnected kafkajs pool. A socket uses only its first connection, which gets `stepsOfSocket`. */
 export type BuildPool = (
   address?: Pick<Address, 'host' | 'port'>,
-  stepsOfSocket?: (connection: KafkaJSConnection) => SocketSteps,
+  stepsOfSocket?: SocketSteps,
 ) => Promise<ConnectionPool>
 
 /** What it takes to open a socket. A null address means a bootstrap broker. */
@@ -47,7 +49,7 @@ export interface Endpoint {
   readonly cluster: KafkaJSCluster
   readonly address: Address | null
   readonly buildPool: BuildPool
-  closeIfSilent(connection: KafkaJSConnection): SocketSteps['closeIfSilent']
+  watchSilence(connection: KafkaJSConnection): SilenceWatch
 }
 
 interface InFlight {
@@ -72,8 +74,10 @@ export class Socket {
    * then reconnects, which resolves the broker's host name again and uses fresh credentials.
    */
   private state: 'opening' | 'open' | 'stale' | 'closed' = 'opening'
-  private readonly inFlight = new Set<InFlight>()
+  private readonly inFlight: InFlight[] = []
+  private broker: KafkaJSBroker | undefined
   private ownersBroker: Broker | undefined
+  private silence: SilenceWatch | undefined
   private usedAt = now()
   private sharedUntil = 0
   private readonly idleTimer = timers.setInterval(() => this.inBackground(this.onChange), maxIdleMs / 2).unref()
@@ -107,11 +111,11 @@ export class Socket {
 
   /** Whether no request waits for a response, and the owning connection would not send its next request here. */
   get isSpare(): boolean {
-    return this.isReleased ? [...this.inFlight].every(({ reject }) => !reject) : this.isExpired
+    return this.isReleased ? this.inFlight.every(({ reject }) => !reject) : this.isExpired
   }
 
   get load(): number {
-    return this.inFlight.size
+    return this.inFlight.length
   }
 
   get isShared(): boolean {
@@ -119,7 +123,7 @@ export class Socket {
   }
 
   private get isExpired(): boolean {
-    return this.state !== 'opening' && this.inFlight.size === 0 && now() - this.usedAt >= maxIdleMs
+    return this.state !== 'opening' && this.inFlight.length === 0 && now() - this.usedAt >= maxIdleMs
   }
 
   /** Whether a request of `sender` would wait behind another connection's request that the broker may delay. */
@@ -133,35 +137,39 @@ export class Socket {
     this.sharedUntil = now() + sharedMs
   }
 
+  /** The socket must have been opened. */
   send<Response>(sender: Sender, request: Request<Response>, kind?: RequestKind): Promise<Response> {
     const isOwner = sender === this.owner
     if (!isOwner) this.share()
     const blocks = kind === 'fetch' ? !this.isShared : kind !== undefined
     return new Promise((resolve, reject) => {
       const entry = { sender, blocks, reject }
-      this.inFlight.add(entry)
-      const ended = () => {
-        this.inFlight.delete(entry)
-        this.usedAt = now()
-        if (this.isReleased || this.isShared) this.onChange()
+      this.inFlight.push(entry)
+      const succeeded = (response: Response) => {
+        resolve(response)
+        this.ended(entry)
+        this.respondedAt = this.usedAt
       }
-      this.inBackground(() =>
-        this.opened
-          .then(broker => request(isOwner ? this.ownersBroker! : withOptions(broker, sender.options), blocks))
-          .then(
-            response => {
-              resolve(response)
-              ended()
-              this.respondedAt = this.usedAt
-            },
-            error => {
-              reject(error)
-              this.noteError(error)
-              ended()
-            },
-          ),
-      )
+      const failed = (error: unknown) => {
+        reject(error)
+        this.inBackground(() => this.noteError(error))
+        this.ended(entry)
+      }
+      try {
+        request(isOwner ? this.ownersBroker! : withOptions(this.broker!, sender.options), blocks).then(
+          succeeded,
+          failed,
+        )
+      } catch (error) {
+        failed(error)
+      }
     })
+  }
+
+  private ended(entry: InFlight): void {
+    remove(this.inFlight, entry)
+    this.usedAt = now()
+    if (this.isReleased || this.isShared) this.inBackground(this.onChange)
   }
 
   /** Called when the owning connection has been closed, or has got another socket. */
@@ -182,6 +190,7 @@ export class Socket {
     if (this.state === 'closed') return
     this.state = 'closed'
     timers.clearInterval(this.idleTimer)
+    this.silence?.close()
     for (const { reject } of this.inFlight) reject?.(error)
     const socket = this.connection?.socket
     // Emitting `end` makes kafkajs believe that the broker has closed the socket. kafkajs then clears its timers,
@@ -227,14 +236,14 @@ export class Socket {
     }
   }
 
-  private async open({ cluster, address, buildPool, closeIfSilent }: Endpoint): Promise<KafkaJSBroker> {
-    const connectionPool = await buildPool(address ?? undefined, connection => ({
+  private async open({ cluster, address, buildPool, watchSilence }: Endpoint): Promise<KafkaJSBroker> {
+    const connectionPool = await buildPool(address ?? undefined, {
       refuseIfClosed: connect => (this.isClosed ? Promise.reject(closed()) : connect()),
-      muteWhileOpening: (send, request) =>
-        send(this.state === 'opening' ? { ...request, logResponseError: false } : request),
-      closeIfSilent: closeIfSilent(connection),
-    }))
+      send: (_, request) => wire.sendEncoded(request),
+    })
     const connection = connectionPool.pool[0]!
+    this.silence = watchSilence(connection)
+    const wire: Wire = new Wire(connection, this.silence, () => this.state === 'opening')
     this.muteAuthentication(connection)
     connectionPool.send = request =>
       connection.send(adapt(withLeaderEpochs(request, broker))).then(this.notePartitionErrors, keepMemberId)
@@ -248,11 +257,13 @@ export class Socket {
     if (this.isClosed || !connection.isConnected()) throw closed()
     this.state = 'open'
     this.usedAt = now()
-    this.ownersBroker = withOptions(broker, this.owner.options)
     broker.issuesMemberIds = (broker.versions?.[joinGroup.apiKey]?.maxVersion ?? 0) >= joinGroup.issuesIdsSince
     broker.updatesTimeouts = (broker.versions?.[sinceKafka35.apiKey]?.maxVersion ?? 0) >= sinceKafka35.apiVersion
     broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
     broker.offsetFetch = withStableOffsets(broker)
+    Object.assign(broker, recordRequestsOf(broker, wire, this.notePartitionErrors))
+    this.broker = broker
+    this.ownersBroker = withOptions(broker, this.owner.options)
     return broker
   }
 }

@@ -1,5 +1,6 @@
 import type { ClockEvent } from '../runtime/clock'
 import { Server } from '../runtime/network'
+import { FetchSessions } from './fetch-sessions'
 
 export interface MetadataImage {
   version: number
@@ -22,6 +23,7 @@ export class Broker extends Server {
   shutdownTimer?: ClockEvent
   /** This broker's copy of the cluster metadata, which can be out of date. `Cluster.publish` updates it. */
   image: MetadataImage = { version: 0, alive: [], coordinator: -1, topics: new Map(), epochs: new Map() }
+  readonly sessions = new FetchSessions()
   readonly host: string
   readonly port = 9092
   constructor(

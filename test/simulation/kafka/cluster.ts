@@ -5,6 +5,7 @@ import type { Link, Network } from '../runtime/network'
 import type { Random } from '../runtime/random'
 import { Broker } from './broker'
 import type { Coordinator } from './coordinator'
+import type { SessionRules } from './fetch-sessions'
 import { type BatchOptions, Log } from './log'
 import type { TopicOffsets } from './offsets'
 import { type ApiName, errors, type Request, type Response } from './protocol'
@@ -73,6 +74,7 @@ export class Cluster {
   noReplicaError = errors.notLeader
   /** If positive, the client exceeds its quota: a Fetch gets no partition, and this throttle time (KIP-219). */
   fetchThrottleMs = 0
+  readonly sessionRules: SessionRules = { slots: 1000, evictionChance: 0.01, isFair: true }
   /** Whether brokers respond to a Fetch at once, whatever its `maxWait`. */
   ignoresMaxWait = false
   /** By API, the highest version that brokers offer, if that is lower than in protocol.ts. */
@@ -259,6 +261,7 @@ export class Cluster {
 
   kill(broker: Broker) {
     broker.up = false
+    broker.sessions.clear()
     this.network.brokerDied(broker)
     if (this.coordinator === broker.id) this.group.end()
   }

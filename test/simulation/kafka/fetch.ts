@@ -22,24 +22,26 @@ const empty = { error: 0, end: -1, stable: -1, start: -1, readReplica: -1, recor
 
 export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, respond }: Context<'Fetch'>) {
   const { maxWait, minBytes, rack, readCommitted } = request
+  const context = broker.sessions.contextOf(request, cluster.sessionRules, p => cluster.random.chance(p))
+  if (context.error) log(`session ${request.sessionId}`, context.error)
+  if (context.error) return respond({ error: context.error })
   // The requested partitions, each with what the latest attempt has found for it.
-  const topics = request.topics.map(t => ({ ...t, partitions: t.partitions.map(p => Object.assign(p, empty)) }))
+  const results = new Map(context.partitions.map(each => [each, { ...each.wanted, ...empty }]))
   const pending: PendingFetch = {
     broker,
-    wants: ({ topic, id }) => topics.some(t => t.topic === topic && t.partitions.some(p => p.partition === id)),
+    wants: ({ topic, id }) => context.partitions.some(each => each.topic === topic && each.wanted.partition === id),
     tryComplete,
   }
   let timer: ClockEvent | undefined
   tryComplete()
 
   function tryComplete(hasExpired = false) {
-    let [isDue, size] = [hasExpired || cluster.ignoresMaxWait || maxWait <= 0 || topics.length === 0, 0]
-    for (const { topic, partitions } of topics)
-      for (const p of partitions) {
-        Object.assign(p, empty, read(topic, p, size))
-        size += p.records.length
-        if (p.error || p.readReplica >= 0) isDue = true
-      }
+    let [isDue, size] = [hasExpired || cluster.ignoresMaxWait || maxWait <= 0 || results.size === 0, 0]
+    for (const [{ topic }, p] of results) {
+      Object.assign(p, empty, read(topic, p, size))
+      size += p.records.length
+      if (p.error || p.readReplica >= 0) isDue = true
+    }
     if (isDue || size >= minBytes) return complete()
     cluster.delayedFetches.add(pending)
     timer ??= cluster.clock.at(cluster.clock.now + maxWait, null, link.id, () => tryComplete(true))
@@ -70,21 +72,21 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
   function complete() {
     cluster.delayedFetches.delete(pending)
     cluster.clock.cancel(timer)
-    if (cluster.fetchThrottleMs > 0) return respond({ throttleMs: cluster.fetchThrottleMs })
-    if (cluster.logsFetches) {
-      const parts = topics.flatMap(t =>
-        t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}: ${p.records.length}`),
-      )
+    const throttleMs = cluster.fetchThrottleMs
+    const [sessionId, listed] = context.complete(results, throttleMs > 0)
+    if (cluster.logsFetches && throttleMs === 0) {
+      const parts = [...results].map(([{ topic }, p]) => `${topic}-${p.partition}@${p.offset}: ${p.records.length}`)
       log(`within ${maxWait} ms, bytes of ${parts.join(', ')}`)
     }
-    for (const { topic, partitions } of topics)
-      for (const p of partitions) {
-        if (p.error) log(`${topic}-${p.partition}@${p.offset}`, p.error)
-        if (!readCommitted) p.aborted = []
-      }
     const { distortFetch = p => p } = cluster
-    respond({
-      topics: topics.map(t => ({ ...t, partitions: t.partitions.flatMap(p => distortFetch(p, broker) ?? []) })),
-    })
+    const topics: { topic: string; partitions: NonNullable<ReturnType<typeof distortFetch>>[] }[] = []
+    for (const [{ topic }, p] of listed) {
+      if (p.error) log(`${topic}-${p.partition}@${p.offset}`, p.error)
+      if (!readCommitted) p.aborted = []
+      if (topics.at(-1)?.topic !== topic) topics.push({ topic, partitions: [] })
+      const distorted = distortFetch(p, broker)
+      if (distorted) topics.at(-1)!.partitions.push(distorted)
+    }
+    respond({ throttleMs, sessionId, topics })
   }
 }

@@ -179,6 +179,8 @@ export const errors = {
   topicAuthorizationFailed: 29,
   groupAuthorizationFailed: 30,
   saslAuthenticationFailed: 58,
+  fetchSessionIdNotFound: 70,
+  invalidFetchSessionEpoch: 71,
   fencedLeaderEpoch: 74,
   unknownLeaderEpoch: 75,
   memberIdRequired: 79,

@@ -1,14 +1,14 @@
-import { byName, byTopic, errorOf } from '../../../cluster/by-topic'
-import { isolationLevels } from '../../../cluster/codes'
 import type { Connection } from '../../../cluster/connection'
-import { quotaExceeded, retriableError, typeOf } from '../../../cluster/failures'
-import type { Address, FetchedPartition } from '../../../cluster/requests'
-import { now, whileOverdue } from '../../../support/timing'
+import type { Address, FetchResponse } from '../../../cluster/requests'
+import { OverdueWatch } from '../../../support/alarm'
+import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
 import { fetchBudget } from './fetch-budget'
 import { FetchEvents } from './fetch-events'
+import { advances, FetchResults } from './fetch-results'
+import { FetchSession } from './fetch-session'
 
 /**
  * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's
@@ -25,30 +25,28 @@ export const fetchOverdueMs = 500
 /** A broker's timer is inexact, so an empty Fetch response may come this much before `maxWaitTime` is over. */
 export const timerErrorMs = 2
 
-/** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
 interface FetchConnection {
   readonly connection: Connection
-  inFlight: ReadonlyMap<PartitionState, bigint> | null
+  readonly session: FetchSession
+  /** Whether the session's latest request is in flight. */
+  isBusy: boolean
   /** The throttle time of the last response, for which the next request may be held back. */
   throttleMs: number
 }
 
-const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
-  inFlight?.get(state) === state.buffer.fetchOffset
+const isInFlight = ({ isBusy, session }: FetchConnection, state: PartitionState) =>
+  isBusy && session.isAtOffsetOf(state)
 
-/**
- * Whether a response lets the fetch offset advance from `offset`. In a compacted log, the returned batch may end before
- * `offset`. The fetch offset then advances only if it is below the high watermark.
- */
-const advances = (fetched: FetchedPartition | undefined, offset: bigint) =>
-  fetched !== undefined && fetched.records.length > 0 && (fetched.nextOffset > offset || offset < fetched.highWatermark)
+const none: ReadonlySet<PartitionState> = new Set()
 
-/** Which partitions of one broker can be fetched at this moment, and with which size limits. */
+/** Which active partitions of one broker can be fetched at this moment, and with which size limits. */
 interface Demand {
   /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off. */
   readonly wanted: readonly PartitionState[]
   /** The partitions in `wanted` for which there is room (`fetchBudget`). */
   readonly fetchable: readonly PartitionState[]
+  /** Whether there are quiet partitions, and room for their records. There is if any other partition is fetchable. */
+  readonly includesQuiet: boolean
   /** Whether the buffers have no room for prefetching. */
   readonly isFull: boolean
   /** Whether the start offsets of further partitions are being looked up. */
@@ -61,11 +59,22 @@ interface Demand {
  * broker for up to the consumer's `maxWaitTimeInMs`. A waiting Fetch can be neither changed nor cancelled, and
  * meanwhile other partitions may become fetchable, through an assignment, `resume()`, `seek()`, or new room in their
  * buffer. The second connection fetches those partitions with short polls: Fetch requests with a short `maxWaitTime`.
+ *
+ * A partition is *quiet* while it has nothing to handle or to catch up on, and the next long poll would ask the same
+ * about it as the last. Quiet partitions stay in the fetch session, and cost nothing until they change, which makes them
+ * *active*.
  */
 export class BrokerFetcher {
   private readonly main: FetchConnection
   private readonly second: FetchConnection
   private readonly events: FetchEvents
+  private readonly results: FetchResults
+  private readonly overdue = new OverdueWatch()
+  private members = none
+  private active: PartitionState[] = []
+  private readonly quiet = new Set<PartitionState>()
+  /** Whether a Fetch has ended since the last `update()`. */
+  hasNews = false
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
   /**
@@ -87,27 +96,79 @@ export class BrokerFetcher {
     private readonly run: RunState,
     private readonly retries: Retries,
   ) {
-    this.main = { connection: run.cluster.connect(address), inFlight: null, throttleMs: 0 }
-    this.second = { connection: run.cluster.connect(address), inFlight: null, throttleMs: 0 }
+    this.main = {
+      connection: run.cluster.connect(address),
+      session: new FetchSession(run, true),
+      isBusy: false,
+      throttleMs: 0,
+    }
+    this.second = {
+      connection: run.cluster.connect(address),
+      session: new FetchSession(run, false),
+      isBusy: false,
+      throttleMs: 0,
+    }
     this.events = new FetchEvents(address.nodeId, run)
+    this.results = new FetchResults(address.nodeId, run, retries)
   }
 
   close(): void {
     this.isClosed = true
+    this.members = none
+    this.active = []
+    this.quiet.clear()
+    this.overdue.close()
     this.main.connection.close()
     this.second.connection.close()
     this.events.ended()
   }
 
-  update(states: readonly PartitionState[]): void {
-    const demand = this.canSendOrWake() && this.demandOf(states)
-    if (demand && this.main.inFlight) this.shortPoll(demand)
+  get activeCount(): number {
+    return this.active.length
+  }
+
+  /** Makes a partition active. Returns false if it is not one of this broker's. */
+  noteChange(state: PartitionState): boolean {
+    if (this.quiet.delete(state)) this.active.push(state)
+    return this.members.has(state)
+  }
+
+  /** Sends the Fetch that is due, if any. @param states this broker's partitions, if they may have changed */
+  update(states?: readonly PartitionState[]): void {
+    const { main, quiet, events } = this
+    if (!states && !this.hasNews && this.active.length === 0 && (main.isBusy || quiet.size === 0)) return
+    this.hasNews = false
+    if (states) {
+      this.members = new Set(states)
+      quiet.clear()
+    }
+    const active: PartitionState[] = []
+    for (const state of states ?? this.active) {
+      events.noteBatches(state)
+      if (this.isQuietOrWake(state)) quiet.add(state)
+      else active.push(state)
+    }
+    this.active = active
+    const demand = (active.length > 0 || !main.isBusy) && this.canSendOrWake() && this.demandOf(active)
+    if (demand && main.isBusy) this.shortPoll(demand)
     else if (demand) this.longPoll(demand)
-    this.events.update(states, this.main.inFlight !== null)
+    events.update(active, quiet.size > 0, main.isBusy)
+  }
+
+  private isQuietOrWake(state: PartitionState): boolean {
+    const { buffer, cursor, backoff } = state
+    if (buffer.mayHaveRecords || cursor.lookup || state.resolvesInPart || backoff.error || backoff.retryAt) return false
+    return this.main.session.isUpToDate(state) && this.mayReadOrWake(state)
+  }
+
+  /** Whether any partition `isStarvedOrWake()`. */
+  hasStarvedOrWake(): boolean {
+    if (this.quiet.size > 0 && !this.main.isBusy && this.canSendOrWake()) return true
+    return this.active.some(state => this.isStarvedOrWake(state))
   }
 
   private canSendOrWake(): boolean {
-    if (this.main.inFlight && this.second.inFlight) return false
+    if (this.main.isBusy && this.second.isBusy) return false
     return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
   }
 
@@ -128,8 +189,14 @@ export class BrokerFetcher {
     // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
     const starting = running.filter(state => state.cursor.lookup && state.lookupDueAt === 0 && !turns.has(state.name))
     const { expectedBytes } = this
-    const { fetchable, maxBytes, isFull } = fetchBudget(service, { states, wanted, expectedBytes, idleWorkers })
-    if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
+    const { fetchable, maxBytes, isFull, takesCaughtUp } = fetchBudget(service, {
+      states,
+      wanted,
+      expectedBytes,
+      idleWorkers,
+    })
+    const hasQuiet = this.quiet.size > 0
+    if (isFull && (hasQuiet || wanted.some(({ buffer }) => buffer.isEmpty))) this.makeRoom(states)
     // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
     if (minBytes > 1 && starting.some(({ cursor }) => cursor.lookup === 'earliest')) return null
@@ -139,25 +206,25 @@ export class BrokerFetcher {
     // out the partition with the backlog, and the other partitions would then wait longer than with kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
     const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
-    return { wanted, fetchable, isFull, isStarting, size }
+    return { wanted, fetchable, includesQuiet: hasQuiet && takesCaughtUp, isFull, isStarting, size }
   }
 
   /** Sends a Fetch on the main connection. It normally waits at the broker up to the consumer's `maxWaitTimeInMs`. */
-  private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
+  private longPoll({ wanted, fetchable, includesQuiet, isStarting, size }: Demand): void {
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
     // If a short poll is fetching a partition that may have a backlog, leave it out, or its records would come twice.
     // Keep the short poll's other partitions in, so that they are still being fetched after it has returned.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
-    if (!this.isNeededOrWake(due)) return
+    if (!this.isNeededOrWake(due, includesQuiet)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
     // Shorten the wait if other partitions may need this connection soon. That is so if this Fetch leaves partitions
     // out while the second connection is busy too, or if the start offsets of further partitions are being looked up.
-    if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
+    if (second.isBusy && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
-    this.run.inBackground(() => this.fetch(main, due, size, waitMs))
+    this.run.inBackground(() => this.fetch(main, due, this.quiet, size, waitMs))
   }
 
   /** Sends a Fetch with a short wait on the second connection, for partitions the main connection is not fetching. */
@@ -180,16 +247,16 @@ export class BrokerFetcher {
     const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
     const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
     if (this.isNeededOrWake(due))
-      this.run.inBackground(() => this.fetch(this.second, due, size, Math.min(waitMs, maxWaitTime)))
+      this.run.inBackground(() => this.fetch(this.second, due, none, size, Math.min(waitMs, maxWaitTime)))
   }
 
   /**
    * Whether a Fetch is due. It is due at once if a partition may have a backlog. It is also due if a partition's buffer
    * is empty, but while all workers are busy only after `lingerMs`.
    */
-  private isNeededOrWake(states: readonly PartitionState[]): boolean {
+  private isNeededOrWake(states: readonly PartitionState[], includesQuiet = false): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
-    if (!states.some(({ buffer }) => buffer.isEmpty)) return false
+    if (!includesQuiet && !states.some(({ buffer }) => buffer.isEmpty)) return false
     return this.run.idleWorkers > 0 || this.run.isDueOrWake(this.respondedAt + lingerMs)
   }
 
@@ -199,8 +266,14 @@ export class BrokerFetcher {
 
   /** The Fetch requests in flight are expected to return a full batch for each partition with a backlog. */
   private get expectedBytes(): number {
-    const asked = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
-    return asked.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
+    const { main, second } = this
+    let batches = 0
+    for (const state of this.active) {
+      if (!state.buffer.hasBacklog) continue
+      if (main.isBusy && main.session.includes(state)) batches++
+      if (second.isBusy && second.session.includes(state)) batches++
+    }
+    return batches * this.run.service.maxBytesPerPartition
   }
 
   /**
@@ -214,56 +287,73 @@ export class BrokerFetcher {
     }
   }
 
-  private async fetch(via: FetchConnection, states: PartitionState[], size: Demand['size'], maxWaitTime: number) {
-    const { service, cluster } = this.run
-    const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
-    // While this request is in flight, a seek, an offset lookup or a response on the other connection may make it
-    // outdated for some of its partitions.
-    const isCurrent = (state: PartitionState) =>
-      state.cursor.takesFetchAt(offsets.get(state)!) && state.partition.phase !== 'gone'
-    const current = () => (this.isClosed ? [] : states.filter(isCurrent))
-    const topics = byTopic(states, ({ partition, buffer }) => ({
-      partition: partition.id,
-      // Without the epoch, a former leader would go on serving this consumer, even if it no longer gets new records.
-      currentLeaderEpoch: cluster.partitions(partition.topic)[partition.id]?.leaderEpoch ?? -1,
-      fetchOffset: String(buffer.fetchOffset),
-      maxBytes: service.maxBytesPerPartition,
-    }))
+  private async fetch(
+    via: FetchConnection,
+    due: readonly PartitionState[],
+    quiet: ReadonlySet<PartitionState>,
+    { minBytes, maxBytes }: Demand['size'],
+    waitMs: number,
+  ) {
+    const { run, overdue } = this
+    const { isolationLevel, rackId } = run.service.fetch
+    const { topics, session } = via.session.next(due, quiet)
     const sentAt = now()
-    via.inFlight = offsets
+    const dueMs = fetchOverdueMs + (this.retryAt > 0 ? 0 : waitMs + via.throttleMs)
+    const watched = overdue.begin(dueMs, fetchOverdueMs, () => run.cluster.refresh([...via.session.all]))
+    via.isBusy = true
     try {
       // `mayWait` is false on a shared socket, which a long poll would block. `pace()` then spaces the requests out.
-      const response = via.connection.send(
+      const response = await via.connection.send(
         (broker, mayWait) =>
-          broker.fetch({ ...service.fetch, ...size, maxWaitTime: mayWait ? maxWaitTime : 0, topics }),
+          broker.fetch({
+            maxWaitTime: mayWait ? waitMs : 0,
+            minBytes,
+            maxBytes,
+            isolationLevel,
+            rackId,
+            topics,
+            session,
+          }),
         'fetch',
       )
-      const dueMs = fetchOverdueMs + (this.retryAt > 0 ? 0 : maxWaitTime + via.throttleMs)
-      const fetched = await whileOverdue(response, { dueMs, everyMs: fetchOverdueMs }, () => cluster.refresh(states))
-      via.throttleMs = fetched.clientSideThrottleTime
-      const results = byName(fetched)
-      const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
-      this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
-      this.retryAt = 0
-      const hasNews = hasRecords || [...results.values()].some(({ error }) => error)
-      this.pace(hasNews || size.minBytes <= 0 ? 0 : sentAt + maxWaitTime - now())
-      for (const state of current()) {
-        const result = results.get(state.name)
-        if (result?.error) this.failed(state, result.error)
-        else if (result) this.received(state, result, hasRecords)
-        // A broker leaves partitions out if the client exceeds its quota. That needs no back-off, but the error is
-        // saved so that `status()` can show it if it lasts.
-        else state.backoff.error = via.throttleMs > 0 ? quotaExceeded : errorOf(result)
-      }
+      if (!this.isClosed) this.received(via, response, minBytes <= 0 ? 0 : sentAt + waitMs - now())
     } catch (error) {
-      for (const state of current()) {
-        this.failed(state, error)
-        this.retryAt = Math.max(this.retryAt, state.backoff.retryAt)
-      }
+      if (!this.isClosed) this.failed(via.session, error)
     }
-    via.inFlight = null
+    overdue.end(watched)
+    via.isBusy = false
+    this.hasNews = true
     this.respondedAt = now()
     if (via === this.main) this.events.ended()
+    run.fetchEnded()
+  }
+
+  private received(via: FetchConnection, response: FetchResponse, earlyByMs: number): void {
+    const answers = via.session.received(response)
+    const hasRecords = answers.some(({ asked, result }) => advances(result, asked.fetchOffset))
+    via.throttleMs = response.clientSideThrottleTime
+    this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
+    this.retryAt = 0
+    this.pace(hasRecords || answers.some(({ result }) => result?.error) ? 0 : earlyByMs)
+    for (const { asked, result } of answers) {
+      const state = this.results.stateOf(asked)
+      if (!state) continue
+      this.results.apply(state, result, hasRecords, via.throttleMs > 0)
+      // `maxBytes` has left no room for this partition. In a session, brokers before Kafka 2.8 may keep such a
+      // partition last for ever (KAFKA-12330). A new session begins in a random order.
+      if (state.buffer.hasBacklog && state.buffer.fetchOffset === asked.fetchOffset) via.session.restart()
+      this.run.wake(state)
+    }
+  }
+
+  private failed(session: FetchSession, error: unknown): void {
+    session.restart()
+    for (const asked of session.all) {
+      const state = this.results.stateOf(asked)
+      if (!state) continue
+      this.results.failed(state, error)
+      this.retryAt = Math.max(this.retryAt, state.backoff.retryAt)
+    }
     this.run.wake()
   }
 
@@ -276,49 +366,5 @@ export class BrokerFetcher {
     const count = earlyByMs > timerErrorMs ? this.early.count + 1 : 0
     const pauseMs = Math.min(earlyByMs, shortWait.maxMs, shortWait.minMs * 2 ** (count - 2))
     this.early = { count, pausedUntil: count > 1 ? now() + pauseMs : 0 }
-  }
-
-  private received(state: PartitionState, fetched: FetchedPartition, responseHasRecords: boolean): void {
-    const { cursor, buffer, backoff } = state
-    const { preferredReadReplica, lastStableOffset, highWatermark } = fetched
-    const hasRecords = advances(fetched, buffer.fetchOffset)
-    // Apache Kafka names a preferred read replica only in a response without records, and never names itself. Other
-    // broker implementations break both rules, and the replica is then ignored.
-    if (preferredReadReplica >= 0 && preferredReadReplica !== this.address.nodeId && !hasRecords) {
-      this.redirected(state, preferredReadReplica)
-      return
-    }
-    backoff.succeeded()
-    backoff.end()
-    state.log.noteResponse(fetched, state.committed.offset)
-    if (state.log.needsCheck) return
-    if (hasRecords) cursor.recordsFetched(fetched)
-    const readsCommitted = this.run.service.fetch.isolationLevel === isolationLevels.readCommitted
-    const end = readsCommitted && lastStableOffset >= 0n ? lastStableOffset : highWatermark
-    // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
-    // nothing left to read, even if its fetch offset is below `end`.
-    cursor.backlogSeen(responseHasRecords && end > buffer.fetchOffset)
-    if (!responseHasRecords && end > buffer.fetchOffset)
-      backoff.error = retriableError(`No records come from offset ${buffer.fetchOffset}, but the log ends at ${end}`)
-  }
-
-  /**
-   * Switches to the read replica that the broker has named (KIP-392). If a replica redirects the consumer again, or the
-   * named broker is unknown, the partition backs off as after a failed request.
-   */
-  private redirected(state: PartitionState, nodeId: number): void {
-    const { service, cluster } = this.run
-    const isFromReplica = state.readReplica?.nodeId === this.address.nodeId
-    if (nodeId !== state.readReplica?.nodeId) service.events.readReplicaChanged(state.partition, nodeId)
-    state.readReplica = { nodeId, until: now() + cluster.maxAgeMs }
-    if (!cluster.brokers.has(nodeId))
-      this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
-    else if (isFromReplica) this.retries.requestFailed(state, retriableError(`The replica refers to broker ${nodeId}`))
-  }
-
-  private failed(state: PartitionState, error: unknown): void {
-    state.readReplica = null
-    if (typeOf(error) === 'OFFSET_OUT_OF_RANGE') state.cursor.offsetOutOfRange()
-    else this.retries.requestFailed(state, error)
   }
 }

@@ -6,7 +6,10 @@ import { FetchEvents } from './fetch-events'
 function start(options?: Options) {
   const fake = fakeRun(options)
   const fetchEvents = new FetchEvents(1, fake.run)
-  const update = (isFetching: boolean) => fetchEvents.update([fake.a, fake.b], isFetching)
+  const update = (isFetching: boolean) => {
+    for (const state of [fake.a, fake.b]) fetchEvents.noteBatches(state)
+    fetchEvents.update([fake.a, fake.b], false, isFetching)
+  }
   return { ...fake, fetchEvents, update, starts: () => fake.events.fetchStarted.mock.calls.length }
 }
 

@@ -12,26 +12,31 @@ import type { RunState } from '../state'
 export class FetchEvents {
   /** When the last FETCH_START event was emitted; null once the matching FETCH event has been emitted. */
   private startedAt: number | null = null
-  /** The count of END_BATCH_PROCESS events when FETCH_START was last due. It shows whether a batch has ended since. */
-  private batchesEnded = -1
+  /** Whether a batch has ended since FETCH_START was last due. */
+  private hasProgress = true
 
   constructor(
     private readonly nodeId: number,
     private readonly run: RunState,
   ) {}
 
-  update(states: readonly PartitionState[], isFetching: boolean): void {
+  noteBatches(state: PartitionState): void {
+    this.hasProgress ||= state.batchesEnded > 0
+    state.batchesEnded = 0
+  }
+
+  /** @param hasQuiet whether the broker has further partitions, which are not paused and have no records */
+  update(states: readonly PartitionState[], hasQuiet: boolean, isFetching: boolean): void {
     const { run } = this
     const unpaused = () => states.filter(({ partition }) => !run.service.isPaused(partition))
-    const isIdle = !isFetching && unpaused().length === 0
+    const isIdle = !isFetching && !hasQuiet && unpaused().length === 0
     // No request is sent to a broker whose partitions are all paused. Liveness probes still expect the FETCH event, so
     // it is emitted `maxWaitTimeInMs` after FETCH_START, as if a request had returned no records.
     const idleMs = Math.max(1, run.service.fetch.maxWaitTime)
     if (isIdle && this.startedAt !== null && run.isDueOrWake(this.startedAt + idleMs)) this.ended()
     if (this.startedAt !== null || !(isFetching || isIdle) || !run.isRunning) return
-    const batchesEnded = states.reduce((sum, state) => sum + state.batchesEnded, 0)
-    const hasProgress = batchesEnded > this.batchesEnded
-    this.batchesEnded = batchesEnded
+    const { hasProgress } = this
+    this.hasProgress = false
     // Services read two FETCH_START events with no batch between them as "everything is consumed". So skip this event
     // if no batch has ended since the previous one, but records may remain.
     if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return

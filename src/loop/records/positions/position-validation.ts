@@ -1,7 +1,7 @@
 import { byName, byTopic, errorOf } from '../../../cluster/by-topic'
 import { kindOf, retriableError } from '../../../cluster/failures'
 import type { Address } from '../../../cluster/requests'
-import { whileOverdue } from '../../../support/timing'
+import { whileOverdue } from '../../../support/alarm'
 import type { Commits } from '../commits/commits'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'

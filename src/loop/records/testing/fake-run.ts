@@ -70,7 +70,12 @@ function fakeBroker() {
           const result = results[Math.min(i, results.length - 1)]
           return result === null ? [] : { ...result, partition }
         })
-        resolve({ clientSideThrottleTime: 0, responses: [{ topic: body.topics[0]!.topic, partitions }] })
+        resolve({
+          clientSideThrottleTime: 0,
+          errorCode: 0,
+          sessionId: 0,
+          responses: [{ topic: body.topics[0]!.topic, partitions }],
+        })
         return pass()
       }
       const fail = (error: unknown) => {

@@ -55,6 +55,8 @@ function respondsOddly(distort: Cluster['distortFetch'], reason?: RegExp): Scrip
   return async testbed => {
     const sim = testbed({ brokers: 2, records: 3, stockFails: true })
     Object.assign(sim.cluster, { distortFetch: distort, ignoresMaxWait: true })
+    // In a fetch session, leaving a partition out is the way to say that it has no news.
+    sim.cluster.sessionRules.slots = 0
     const service = await sim.start({}, quick)
     // Stock kafkajs fetches as fast as it can, which takes long to simulate.
     const seconds = service.status ? 9 : 1

@@ -43,7 +43,8 @@ const unreliableEpochs: Script = async testbed => {
   sim.cluster.maxVersions.Metadata = 8
   const epochs = new Set<number>()
   sim.cluster.onExchange = ({ api, request }) => {
-    if (api === 'Fetch') for (const { leaderEpoch } of request.topics[0]!.partitions) epochs.add(leaderEpoch)
+    if (api === 'Fetch')
+      for (const { leaderEpoch } of request.topics.flatMap(({ partitions }) => partitions)) epochs.add(leaderEpoch)
   }
   await sim.start()
   await sleep(20_000)

@@ -1,0 +1,39 @@
+import type { MemberIdentity, Offsets } from '../../cluster/requests'
+import type { Writer } from '../../protocol/writer'
+import { fieldsOf } from './response-fields'
+
+/** The newest version that this file knows, as kafkajs does. */
+export const offsetCommitApi = { apiKey: 8, apiVersion: 5, apiName: 'OffsetCommit' }
+const brokersRetention = -1n
+
+/** Writes the body of an OffsetCommit of versions 0 to 5. Throws for metadata that are no string, or far too long. */
+export function writeOffsetCommit(writer: Writer, request: MemberIdentity & Offsets, version: number): void {
+  writer.string(request.groupId)
+  if (version >= 1) {
+    writer.int32(request.groupGenerationId)
+    writer.string(request.memberId)
+  }
+  if (version >= 2 && version <= 4) writer.int64(brokersRetention)
+  writer.int32(request.topics.length)
+  for (const { topic, partitions } of request.topics) {
+    writer.string(topic)
+    writer.int32(partitions.length)
+    for (const { partition, offset, metadata = null } of partitions) {
+      if (metadata !== null && Buffer.byteLength(metadata) >= 2 ** 15)
+        throw new RangeError(`The metadata of a commit must have fewer than ${2 ** 15} bytes`)
+      writer.int32(Number(partition))
+      writer.int64(BigInt(String(offset)))
+      if (version === 1) writer.int64(BigInt(Date.now()))
+      writer.nullableString(metadata)
+    }
+  }
+}
+
+export function readOffsetCommitResponse(bytes: Buffer, version: number) {
+  const { int16, int32, string, array } = fieldsOf(bytes)
+  const throttleTime = version >= 3 ? int32() : 0
+  const readPartition = () => ({ partition: int32(), errorCode: int16() })
+  const responses = array(() => ({ topic: string(), partitions: array(readPartition) }))
+  // Before version 4, a broker enforces a quota by delaying its response (KIP-219).
+  return { clientSideThrottleTime: version >= 4 ? throttleTime : 0, responses }
+}

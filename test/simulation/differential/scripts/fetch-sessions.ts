@@ -1,0 +1,90 @@
+// In a fetch session (KIP-227), requests and responses list only the partitions that have changed.
+import type { SessionRules } from '../../kafka/fetch-sessions'
+import { below, range, sleep, topic } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
+import type { Testbed } from '../testbed'
+
+/** Counts the partitions in the Fetch requests and responses from now on. */
+function countListed({ cluster }: Testbed) {
+  const listed = { partitions: 0 }
+  cluster.onExchange = ({ api, request, response }) => {
+    if (api === 'Fetch')
+      for (const { partitions = [] } of (response ?? request).topics ?? []) listed.partitions += partitions.length
+  }
+  return listed
+}
+
+const idlePartitions =
+  (partitions: number): Script =>
+  async testbed => {
+    const sim = testbed({ partitions })
+    sim.cluster.sessionRules.evictionChance = 0
+    await sim.start()
+    await sleep(6000)
+    const listed = countListed(sim)
+    await sleep(10_000).then(sim.stream(50))
+    await sleep(1000)
+    sim.check('partitionsForEachRecord', listed.partitions / sim.sent, below(4))
+    sim.check('sessions', sim.cluster.broker(1).sessions.size, 1)
+    sim.check('waitMs', Math.round(sim.longestWait()), below(5))
+    sim.expect({ unhandled: 0, duplicates: 0 })
+  }
+
+/** Pods come and go, and partitions are paused, while the brokers treat sessions by these rules. */
+const underRules =
+  (rules: Partial<SessionRules>, pods: number): Script =>
+  async testbed => {
+    const sim = testbed({ brokers: 2, partitions: 24 })
+    Object.assign(sim.cluster.sessionRules, rules)
+    const [first] = await Promise.all(range(pods).map(() => sim.start()))
+    await sleep(10_000)
+    const end = sim.stream(30)
+    await sleep(5000)
+    sim.check('waitMs', Math.round(sim.longestWait()), below(50))
+    first!.consumer.pause([{ topic }])
+    await sleep(2000).then(() => first!.consumer.resume([{ topic }]))
+    const visitor = await sim.start()
+    await sleep(8000).then(visitor.consumer.disconnect)
+    await sleep(8000).then(end)
+    await sleep(1000)
+    sim.check('warnings', sim.services.filter(pod => pod.hasLogged(/session/i)).length, 0)
+    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
+  }
+
+/** The broker notes a request's new offsets, or does not, and the consumer cannot tell which. */
+const lost =
+  (what: 'request' | 'response'): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 6 })
+    const { process } = await sim.start()
+    const end = sim.stream(40)
+    let fetches = 0
+    process.lossOf = api => (api === 'Fetch' && ++fetches % 20 === 0 ? { what } : undefined)
+    await sleep(60_000).then(end)
+    await sim.until(() => sim.unhandled === 0)
+    sim.check('losses', Math.floor(fetches / 20), (losses: number) => losses >= 3)
+    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
+  }
+
+/** Records come faster than responses of `maxBytes` can bring them. Each partition's end moves between two fetches. */
+const unfairBroker: Script = async testbed => {
+  const sim = testbed({ partitions: 6, latency: 20 })
+  Object.assign(sim.cluster.sessionRules, { isFair: false, evictionChance: 0 })
+  await sim.start({}, { maxBytes: 1000 })
+  await sleep(1000)
+  await sleep(10_000).then(sim.stream(5, 1, 400))
+  const handledOf = (id: number) => sim.handled.filter(({ partition }) => partition === id).length
+  sim.check('mostToFewest', Math.max(...range(6).map(handledOf)) / Math.min(...range(6).map(handledOf)), below(2))
+}
+
+export default {
+  'fetch sessions: a record is fetched without naming 11 idle partitions': withoutStock(idlePartitions(12)),
+  'fetch sessions: nor 299': withoutStock(idlePartitions(300)),
+  'fetch sessions: a broker grants none': withoutStock(underRules({ slots: 0 }, 1)),
+  'fetch sessions: a broker grants them to only some of ten pods': withoutStock(underRules({ slots: 4 }, 10)),
+  'fetch sessions: a broker often evicts them': withoutStock(underRules({ evictionChance: 0.3 }, 2)),
+  'fetch sessions: a broker evicts each at once': withoutStock(underRules({ evictionChance: 1 }, 1)),
+  'fetch sessions: requests get lost': withoutStock(lost('request')),
+  'fetch sessions: responses get lost': withoutStock(lost('response')),
+  'fetch sessions: an old broker starves no partition': withoutStock(unfairBroker),
+} satisfies Scripts
