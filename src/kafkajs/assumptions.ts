@@ -30,7 +30,7 @@ const assumptions = {
   ],
   connection: [
     ...['send', 'connect', 'disconnect', 'isConnected', 'rejectRequests', 'chunks', 'bytesBuffered', 'bytesNeeded'],
-    ...['requestQueue.scheduleCheckPendingRequests', 'requestQueue.pending', 'requestQueue.throttledUntil'],
+    ...['requestQueue.scheduleCheckPendingRequests', 'requestQueue.pending'],
     ...['requestQueue.scheduleRequestTimeoutCheck', 'requestQueue.sendSocketRequest', 'requestQueue.inflight'],
   ],
   runner: [

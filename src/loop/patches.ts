@@ -6,7 +6,6 @@ import { failedAssumptions } from '../kafkajs/assumptions'
 import type { KafkaJSCluster, KafkaJSConnection } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
 import { type Step, type Steps, wrap } from '../kafkajs/steps'
-import { keepFetchInPieces } from './sockets/fetch-pieces'
 import type { BuildPool, SocketSteps } from './sockets/socket'
 import { tolerateGoneTopics } from './workarounds/gone-topics'
 import { stopIdlePolling } from './workarounds/idle-queues'
@@ -95,7 +94,8 @@ function patchConnection(
   const reconnects = workarounds && resetOnReconnect(connection)
   wrap(connection, 'connect', [socket?.refuseIfClosed, reconnects?.connect, workarounds?.functions?.connect])
   wrap(connection, 'disconnect', [reconnects?.disconnect])
-  wrap(connection, 'send', [socket?.send ?? workarounds?.goneTopics.send])
+  // On one of this package's sockets, `Wire` replaces these methods.
+  wrap(connection, 'send', [workarounds?.goneTopics.send])
   const { requestQueue } = connection
   const idle = workarounds && stopIdlePolling(connection)
   wrap(requestQueue, 'scheduleCheckPendingRequests', [idle?.scheduleCheckPendingRequests])

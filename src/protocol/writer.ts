@@ -17,8 +17,8 @@ export class Writer {
     return this.offset
   }
 
-  copyTo(target: Uint8Array, at: number): void {
-    target.set(this.bytes.subarray(0, this.offset), at)
+  copyTo(target: Uint8Array): void {
+    target.set(this.bytes.subarray(0, this.offset))
   }
 
   /** Makes the writer empty, so that it can be used again. It does not keep a large buffer. */

@@ -15,7 +15,7 @@ export class Alarm {
 
   /** Makes the alarm ring no later than `time`, a value of `now()`. */
   ringBy(time: number): void {
-    if (time >= this.at) return
+    if (!(time < this.at)) return
     timers.clearTimeout(this.timer)
     const from = now()
     this.at = Math.min(time, from + maxDelayMs)

@@ -36,8 +36,8 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
   return groups
 }
 
-/** Removes an item from a list that is short, or whose items mostly leave in their order. */
+/** Removes an item from a short list. */
 export function remove<Item>(items: Item[], item: Item): void {
-  if (items[0] === item) items.shift()
+  if (items.at(-1) === item) items.pop()
   else if (items.includes(item)) items.splice(items.indexOf(item), 1)
 }

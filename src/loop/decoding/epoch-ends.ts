@@ -3,7 +3,7 @@ import type { Broker, EpochEndsResponse } from '../../cluster/requests'
 import type { ConnectionPool, KafkaJSBroker } from '../../kafkajs/internals'
 import { Writer } from '../../protocol/writer'
 import { offers, requestOf } from './own-requests'
-import { fieldsOf } from './response-fields'
+import { Fields } from './response-fields'
 
 /** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */
 const api = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
@@ -47,9 +47,9 @@ const notOffered = () =>
   })
 
 async function decode(bytes: Buffer) {
-  const { skip, int16, int32, int64, string, array } = fieldsOf(bytes)
+  const fields = new Fields(bytes)
   const readPartition = () => {
-    const [errorCode, partition, epoch, end] = [int16(), int32(), int32(), int64()]
+    const [errorCode, partition, epoch, end] = [fields.int16(), fields.int32(), fields.int32(), fields.int64()]
     return {
       partition,
       errorCode,
@@ -57,8 +57,8 @@ async function decode(bytes: Buffer) {
     }
   }
   // The response begins with the throttle time.
-  skip(4)
-  return { responses: array(() => ({ topic: string(), partitions: array(readPartition) })) }
+  fields.skip(4)
+  return { responses: fields.array(() => ({ topic: fields.string(), partitions: fields.array(readPartition) })) }
 }
 
 /** Throws if the response is empty, or if the broker has refused the request for every partition. */

@@ -1,9 +1,10 @@
-import type { FetchedPartition } from '../../cluster/requests'
+import { type FetchedPartition, noRecords } from '../../cluster/requests'
 import { batchAt } from './batch-format'
-import { fieldsOf } from './response-fields'
+import { Fields } from './response-fields'
 
 /** The size and the correlation id, which precede a response's body. */
 const responseHeaderBytes = 8
+const logStartOffsetBytes = 8
 
 /**
  * Parses a Fetch response of versions 0 to 11, and leaves its records encoded. kafkajs' own decoder is not used for two
@@ -11,36 +12,49 @@ const responseHeaderBytes = 8
  * compaction has emptied, including the offsets in its header, so the consumer fetches that same batch for ever.
  */
 export function readFetchResponse(bytes: Buffer | readonly Buffer[], version: number) {
-  const { size, skip, int16, int32, int64, copyTo, string, array } = fieldsOf(bytes)
+  const fields = new Fields(bytes)
+  const { size } = fields
   // A handler cannot transfer a value to a worker if that lies in Node's shared buffer pool. kafkajs' values lie there
   // only if the whole response is small, so the copy of a partition's records must not depend on its own size.
   const isPooled = responseHeaderBytes + size < Buffer.poolSize >>> 1
   const allocate = isPooled ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
-  // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
-  const readRecords = (length: number) =>
-    length > 0 ? wholeBatches(copyTo(allocate(Math.min(length, size))), allocate) : noRecords
 
-  // The properties are in the order of the fields in the response.
-  const readPartition = (): FetchedPartition & { errorCode: number; logStartOffset: bigint } => ({
-    partition: int32(),
-    errorCode: int16(),
-    highWatermark: int64(),
-    lastStableOffset: version >= 4 ? int64() : -1n,
-    logStartOffset: version >= 5 ? int64() : -1n,
-    abortedTransactions:
-      version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : [],
-    preferredReadReplica: version >= 11 ? int32() : -1,
-    ...readRecords(int32()),
-  })
+  const readPartition = (): FetchedPartition & { errorCode: number } => {
+    const partition = fields.int32()
+    const errorCode = fields.int16()
+    const highWatermark = fields.int64()
+    const lastStableOffset = version >= 4 ? fields.int64() : -1n
+    if (version >= 5) fields.skip(logStartOffsetBytes)
+    const abortedTransactions = version >= 4 ? fields.array(readAborted) : []
+    const preferredReadReplica = version >= 11 ? fields.int32() : -1
+    const length = Math.min(fields.int32(), size)
+    // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
+    const { records, nextOffset, firstEpoch, lastEpoch } =
+      length > 0 ? wholeBatches(fields.copyTo(allocate(length)), allocate) : noRecords
+    return {
+      partition,
+      errorCode,
+      highWatermark,
+      lastStableOffset,
+      abortedTransactions,
+      preferredReadReplica,
+      records,
+      nextOffset,
+      firstEpoch,
+      lastEpoch,
+    }
+  }
 
-  const throttleTime = version >= 1 ? int32() : 0
-  const errorCode = version >= 7 ? int16() : 0
-  const sessionId = version >= 7 ? int32() : 0
-  const responses = array(() => ({ topic: string(), partitions: array(readPartition) }))
+  const throttleTime = version >= 1 ? fields.int32() : 0
+  const errorCode = version >= 7 ? fields.int16() : 0
+  const sessionId = version >= 7 ? fields.int32() : 0
+  const responses = fields.array(() => ({ topic: fields.string(), partitions: fields.array(readPartition) }))
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
-  // client has to wait for the throttle time (KIP-219), which kafkajs does if `clientSideThrottleTime` is set.
+  // client has to wait for the throttle time (KIP-219), which `Wire` does if `clientSideThrottleTime` is set.
   return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, errorCode, sessionId, responses, toJSON }
 }
+
+const readAborted = (fields: Fields) => ({ producerId: String(fields.int64()), firstOffset: String(fields.int64()) })
 
 /** kafkajs logs the response if KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS is set, and JSON cannot express a bigint. */
 function toJSON(this: { responses: unknown }): unknown {
@@ -68,7 +82,7 @@ function wholeBatches(
   if (last < 0) return noRecords
   const isLegacy = bytes[batchAt.magic]! < 2
   const delta = isLegacy ? 0 : bytes.readInt32BE(last + batchAt.lastOffsetDelta)
-  let records = bytes.subarray(0, end)
+  let records = end < bytes.length ? bytes.subarray(0, end) : bytes
   // The limits of memory count only the whole batches, so a large rest must not stay alive with them.
   if (bytes.length - end > end / 4) records = allocate(end).fill(records)
   return {

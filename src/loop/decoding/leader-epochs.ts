@@ -1,6 +1,6 @@
 import type { KafkaJSBroker, ProtocolRequest } from '../../kafkajs/internals'
 import { offers } from './own-requests'
-import { fieldsOf } from './response-fields'
+import { Fields } from './response-fields'
 
 /** Version 7 has the same request as version 6, the last that kafkajs knows. Its response adds the leader epochs. */
 const api = { apiKey: 3, apiVersion: 7, apiName: 'Metadata' }
@@ -18,28 +18,33 @@ export function withLeaderEpochs(protocol: ProtocolRequest, broker: KafkaJSBroke
 }
 
 async function decode(bytes: Buffer) {
-  const { skip, int16, int32, string, array } = fieldsOf(bytes)
+  const fields = new Fields(bytes)
   // The properties are in the order of the fields in the response.
   const readPartition = () => ({
-    partitionErrorCode: int16(),
-    partitionId: int32(),
-    leader: int32(),
-    leaderEpoch: int32(),
-    replicas: array(int32),
-    isr: array(int32),
-    offlineReplicas: array(int32),
+    partitionErrorCode: fields.int16(),
+    partitionId: fields.int32(),
+    leader: fields.int32(),
+    leaderEpoch: fields.int32(),
+    replicas: fields.array(() => fields.int32()),
+    isr: fields.array(() => fields.int32()),
+    offlineReplicas: fields.array(() => fields.int32()),
   })
   const readTopic = () => ({
-    topicErrorCode: int16(),
-    topic: string(),
-    isInternal: bytes[skip(1)] === 1,
-    partitionMetadata: array(readPartition),
+    topicErrorCode: fields.int16(),
+    topic: fields.string(),
+    isInternal: fields.uint8() === 1,
+    partitionMetadata: fields.array(readPartition),
   })
   return {
-    clientSideThrottleTime: int32(),
-    brokers: array(() => ({ nodeId: int32(), host: string(), port: int32(), rack: string() || null })),
-    clusterId: string(),
-    controllerId: int32(),
-    topicMetadata: array(readTopic),
+    clientSideThrottleTime: fields.int32(),
+    brokers: fields.array(() => ({
+      nodeId: fields.int32(),
+      host: fields.string(),
+      port: fields.int32(),
+      rack: fields.string() || null,
+    })),
+    clusterId: fields.string(),
+    controllerId: fields.int32(),
+    topicMetadata: fields.array(readTopic),
   }
 }

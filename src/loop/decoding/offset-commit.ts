@@ -1,6 +1,6 @@
 import type { MemberIdentity, Offsets } from '../../cluster/requests'
 import type { Writer } from '../../protocol/writer'
-import { fieldsOf } from './response-fields'
+import { Fields } from './response-fields'
 
 /** The newest version that this file knows, as kafkajs does. */
 export const offsetCommitApi = { apiKey: 8, apiVersion: 5, apiName: 'OffsetCommit' }
@@ -29,11 +29,11 @@ export function writeOffsetCommit(writer: Writer, request: MemberIdentity & Offs
   }
 }
 
-export function readOffsetCommitResponse(bytes: Buffer, version: number) {
-  const { int16, int32, string, array } = fieldsOf(bytes)
-  const throttleTime = version >= 3 ? int32() : 0
-  const readPartition = () => ({ partition: int32(), errorCode: int16() })
-  const responses = array(() => ({ topic: string(), partitions: array(readPartition) }))
+export function readOffsetCommitResponse(bytes: Buffer | readonly Buffer[], version: number) {
+  const fields = new Fields(bytes)
+  const throttleTime = version >= 3 ? fields.int32() : 0
+  const readPartition = () => ({ partition: fields.int32(), errorCode: fields.int16() })
+  const responses = fields.array(() => ({ topic: fields.string(), partitions: fields.array(readPartition) }))
   // Before version 4, a broker enforces a quota by delaying its response (KIP-219).
   return { clientSideThrottleTime: version >= 4 ? throttleTime : 0, responses }
 }

@@ -1,68 +1,102 @@
 /**
- * Returns functions that read the fields of a response, one after another. The response may be in pieces. If the bytes
- * end too soon, reading a number or a length throws a RangeError, whereas the others return the bytes that are there.
+ * Reads the fields of a response, one after another. The response may be in pieces. If the bytes end too soon, reading
+ * a number or a length throws a RangeError, whereas the other methods return the bytes that are there.
  */
-export function fieldsOf(response: Buffer | readonly Buffer[]) {
-  const pieces = Buffer.isBuffer(response) ? [response] : response
-  let bytes = pieces[0]!
-  let nextPiece = 1
-  let at = 0
+export class Fields {
+  private readonly pieces: readonly Buffer[]
+  private bytes: Buffer
+  private nextPiece = 1
+  private at = 0
+
+  constructor(response: Buffer | readonly Buffer[]) {
+    this.pieces = Array.isArray(response) ? response : [response]
+    this.bytes = this.pieces[0]!
+  }
+
+  get size(): number {
+    let size = 0
+    for (const piece of this.pieces) size += piece.length
+    return size
+  }
+
   /** Advances the read position by a field of `size` bytes, and returns where that field begins in `bytes`. */
-  const skip = (size: number) => {
-    while (at + size > bytes.length && nextPiece < pieces.length) {
-      bytes = Buffer.concat([bytes.subarray(at), pieces[nextPiece++]!])
-      at = 0
+  skip(size: number): number {
+    while (this.at + size > this.bytes.length && this.nextPiece < this.pieces.length) {
+      this.bytes = Buffer.concat([this.bytes.subarray(this.at), this.pieces[this.nextPiece++]!])
+      this.at = 0
     }
-    return (at += size) - size
+    this.at += size
+    return this.at - size
   }
-  const number =
-    <Value>(size: number, read: (start: number) => Value) =>
-    () =>
-      read(skip(size))
-  const uint8 = number(1, start => bytes.readUInt8(start))
-  const int16 = number(2, start => bytes.readInt16BE(start))
-  const int32 = number(4, start => bytes.readInt32BE(start))
-  const int64 = number(8, start => bytes.readBigInt64BE(start))
-  const slice = (length: number) => {
-    const start = skip(Math.max(0, length))
-    return bytes.subarray(start, at)
+
+  uint8(): number {
+    const at = this.skip(1)
+    return this.bytes.readUInt8(at)
   }
+
+  int16(): number {
+    const at = this.skip(2)
+    return this.bytes.readInt16BE(at)
+  }
+
+  int32(): number {
+    const at = this.skip(4)
+    return this.bytes.readInt32BE(at)
+  }
+
+  int64(): bigint {
+    const at = this.skip(8)
+    return this.bytes.readBigInt64BE(at)
+  }
+
+  /** A null string is read as an empty one. */
+  string(length = this.int16()): string {
+    const at = this.skip(Math.max(0, length))
+    return this.bytes.toString('utf8', at, this.at)
+  }
+
+  array<Item>(read: (fields: this) => Item): Item[] {
+    const items: Item[] = []
+    for (let left = this.int32(); left > 0; left--) items.push(read(this))
+    return items
+  }
+
   /** Fills `target` with the next bytes, and returns the part of it that they have filled. */
-  const copyTo = (target: Buffer) => {
-    for (let filled = 0; ; bytes = pieces[nextPiece++]!, at = 0) {
-      const count = bytes.copy(target, filled, at)
-      at += count
+  copyTo(target: Buffer): Buffer {
+    for (let filled = 0; ; this.bytes = this.pieces[this.nextPiece++]!, this.at = 0) {
+      const count = this.bytes.copy(target, filled, this.at)
+      this.at += count
       filled += count
       if (filled === target.length) return target
-      if (nextPiece === pieces.length) return target.subarray(0, filled)
+      if (this.nextPiece === this.pieces.length) return target.subarray(0, filled)
     }
   }
-  const string = () => slice(int16()).toString()
-  const array = <Item>(item: () => Item): Item[] => Array.from({ length: Math.max(0, int32()) }, item)
-  const size = pieces.reduce((sum, { length }) => sum + length, 0)
-  return { size, skip, uint8, int16, int32, int64, slice, copyTo, string, array }
 }
 
-/** Like `fieldsOf`, for a flexible version of a response, which has compact lengths and tagged fields (KIP-482). */
-export function flexibleFieldsOf(bytes: Buffer) {
-  const { skip, uint8, int16, int32, int64, slice } = fieldsOf(bytes)
-  const unsignedVarint = (): number => {
-    const byte = uint8()
-    return byte < 0x80 ? byte : byte - 0x80 + 0x80 * unsignedVarint()
+/** The fields of a flexible version of a response, which has compact lengths and tagged fields (KIP-482). */
+export class FlexibleFields extends Fields {
+  override string(): string {
+    return super.string(this.unsignedVarint() - 1)
   }
-  const string = () => slice(unsignedVarint() - 1).toString()
-  const skipTags = () => {
-    for (let left = unsignedVarint(); left > 0; left--) {
-      unsignedVarint()
-      skip(unsignedVarint())
-    }
-  }
+
   /** Reads an array whose items each end with tagged fields. */
-  const structs = <Item>(read: () => Item): Item[] =>
-    Array.from({ length: unsignedVarint() - 1 }, () => {
+  structs<Item>(read: () => Item): Item[] {
+    return Array.from({ length: this.unsignedVarint() - 1 }, () => {
       const item = read()
-      skipTags()
+      this.skipTags()
       return item
     })
-  return { int16, int32, int64, string, structs, skipTags }
+  }
+
+  skipTags(): void {
+    for (let left = this.unsignedVarint(); left > 0; left--) {
+      this.unsignedVarint()
+      this.skip(this.unsignedVarint())
+    }
+  }
+
+  private unsignedVarint(): number {
+    const byte = this.uint8()
+    return byte < 0x80 ? byte : byte - 0x80 + 0x80 * this.unsignedVarint()
+  }
 }

@@ -2,7 +2,7 @@ import type { Broker } from '../../cluster/requests'
 import type { KafkaJSBroker } from '../../kafkajs/internals'
 import { Writer } from '../../protocol/writer'
 import { offers, requestOf } from './own-requests'
-import { flexibleFieldsOf } from './response-fields'
+import { FlexibleFields } from './response-fields'
 
 /** Version 7 came with Kafka 2.5. It is the first with `require_stable`. */
 const api = { apiKey: 9, apiVersion: 7, apiName: 'OffsetFetch' }
@@ -43,20 +43,20 @@ function encode({ groupId, topics }: Request): Writer {
 }
 
 async function decode(bytes: Buffer) {
-  const { int16, int32, int64, string, structs, skipTags } = flexibleFieldsOf(bytes)
+  const fields = new FlexibleFields(bytes)
   // The properties are in the order of the fields in the response.
   const readPartition = () => ({
-    partition: int32(),
-    offset: String(int64()),
-    leaderEpoch: int32(),
-    metadata: string(),
-    errorCode: int16(),
+    partition: fields.int32(),
+    offset: String(fields.int64()),
+    leaderEpoch: fields.int32(),
+    metadata: fields.string(),
+    errorCode: fields.int16(),
   })
   // These are the header's tagged fields, which kafkajs has left unread.
-  skipTags()
+  fields.skipTags()
   return {
-    clientSideThrottleTime: int32(),
-    responses: structs(() => ({ topic: string(), partitions: structs(readPartition) })),
-    errorCode: int16(),
+    clientSideThrottleTime: fields.int32(),
+    responses: fields.structs(() => ({ topic: fields.string(), partitions: fields.structs(readPartition) })),
+    errorCode: fields.int16(),
   }
 }

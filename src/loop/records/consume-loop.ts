@@ -95,7 +95,10 @@ export class ConsumeLoop implements PartitionConsumer {
   private readonly update = (changed: readonly PartitionState[], isAll: boolean): void => {
     // Before `start()`, only the offsets are looked up.
     if (!this.run.isRunning) {
-      this.run.inBackground(() => this.lookups.update(changed).then(() => this.run.membership.changed.notify()))
+      this.run.inBackground(async () => {
+        await this.lookups.update(changed)
+        this.run.membership.changed.notify()
+      })
       return
     }
     if (isAll) this.run.cluster.refreshIfOld()
@@ -106,7 +109,8 @@ export class ConsumeLoop implements PartitionConsumer {
     this.starts.update(changed)
     this.run.inBackground(() => this.lookups.update(changed))
     const started = this.workers.update(changed)
-    if (!isAll) this.fetcher.noteChanges(changed.concat(started))
+    if (!isAll) this.fetcher.noteChanges(changed)
+    if (!isAll) this.fetcher.noteChanges(started)
     if (isAll || this.fetcher.isUpdateDue) this.fetcher.update(isAll)
   }
 

@@ -42,7 +42,8 @@ export interface RecordEvents {
   fetchEnded(nodeId: number, durationMs: number): void
   batchStarted(batch: BatchSummary): void
   batchEnded(batch: BatchSummary, durationMs: number): void
-  committed(request: MemberIdentity & Offsets): void
+  /** @param request is called only if the event has a listener */
+  committed(request: () => MemberIdentity & Offsets): void
   handlerFailed(partition: Partition, offset: bigint, error: unknown): void
   offsetOutOfRange(partition: Partition, offset: bigint, resetTo: bigint): void
   readReplicaChanged(partition: Partition, nodeId: number): void

@@ -7,18 +7,20 @@ import type { Group } from '../group/group'
 import type { Partition } from '../group/partitions'
 import type { BatchSummary, RecordEvents } from '../records/service'
 
-/** The names of kafkajs' consumer events, without the prefix `consumer.`. */
-type EventName =
-  | 'connect'
-  | 'rebalancing'
-  | 'group_join'
-  | 'received_unsubscribed_topics'
-  | 'heartbeat'
-  | 'fetch_start'
-  | 'fetch'
-  | 'start_batch_process'
-  | 'end_batch_process'
-  | 'commit_offsets'
+/** The names of kafkajs' consumer events. Joining the prefix anew for each batch would be slow. */
+const eventNames = {
+  connect: 'consumer.connect',
+  rebalancing: 'consumer.rebalancing',
+  group_join: 'consumer.group_join',
+  received_unsubscribed_topics: 'consumer.received_unsubscribed_topics',
+  heartbeat: 'consumer.heartbeat',
+  fetch_start: 'consumer.fetch_start',
+  fetch: 'consumer.fetch',
+  start_batch_process: 'consumer.start_batch_process',
+  end_batch_process: 'consumer.end_batch_process',
+  commit_offsets: 'consumer.commit_offsets',
+}
+type EventName = keyof typeof eventNames
 
 /** Calls `emit`. A listener's error is only logged, so that it cannot break a rebalance, a handler or a restart. */
 export function guardListeners(reporter: Reporter, emit: () => void): void {
@@ -41,11 +43,11 @@ export class Events implements RecordEvents {
   ) {}
 
   emit(event: EventName, payload?: object): void {
-    guardListeners(this.group.reporter, () => this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload))
+    guardListeners(this.group.reporter, () => this.runner.instrumentationEmitter.emit(eventNames[event], payload))
   }
 
   hasListeners(event: EventName): boolean {
-    return this.runner.instrumentationEmitter.emitter.listenerCount(`consumer.${event}`) > 0
+    return this.runner.instrumentationEmitter.emitter.listenerCount(eventNames[event]) > 0
   }
 
   unknownMember(error: string): void {
@@ -83,12 +85,12 @@ export class Events implements RecordEvents {
   }
 
   fetchStarted(nodeId: number): void {
-    this.emit('fetch_start', { nodeId: String(nodeId) })
+    if (this.hasListeners('fetch_start')) this.emit('fetch_start', { nodeId: String(nodeId) })
   }
 
   /** Emits FETCH. Its field `numberOfBatches` is always 0, because kafkajs 2.2 always reports 0 too. */
   fetchEnded(nodeId: number, duration: number): void {
-    this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
+    if (this.hasListeners('fetch')) this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
   }
 
   batchStarted(batch: BatchSummary): void {
@@ -99,8 +101,8 @@ export class Events implements RecordEvents {
     if (this.hasListeners('end_batch_process')) this.emit('end_batch_process', { ...payloadOf(batch), duration })
   }
 
-  committed(request: MemberIdentity & Offsets): void {
-    this.emit('commit_offsets', request)
+  committed(request: () => MemberIdentity & Offsets): void {
+    if (this.hasListeners('commit_offsets')) this.emit('commit_offsets', request())
   }
 
   handlerFailed({ topic, id: partition }: Partition, offset: bigint, error: unknown): void {

@@ -9,7 +9,7 @@ import { fetchApi, writeFetch } from '../decoding/fetch-request'
 import { readFetchResponse } from '../decoding/fetch-response'
 import { offsetCommitApi, readOffsetCommitResponse, writeOffsetCommit } from '../decoding/offset-commit'
 import type { Api } from '../decoding/own-requests'
-import { labelOf, type Wire } from './wire'
+import { linesOf, type Wire } from './wire'
 
 /** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the rest usable. */
 const withPartitionErrors = new Set(['ListOffsets', 'OffsetFetch'])
@@ -53,7 +53,7 @@ export function recordRequestsOf(broker: KafkaJSBroker, wire: Wire, onErrors: (r
       return onErrors(await addPartitionErrors(decoded, response))
     }
     const parse = (decoded: ErrorCodes) => (decoded.responses.some(hasErrorCode) ? addErrors(decoded) : decoded)
-    return { api, label: labelOf(api), parse }
+    return { api, lines: linesOf(api), parse }
   }
   const [fetch, commit] = [formatOf(fetchApi, 'fetch'), formatOf(offsetCommitApi, 'offsetCommit')]
   const fetchFormat = fetch && { ...fetch, write: writeFetch, decode: readFetchResponse }

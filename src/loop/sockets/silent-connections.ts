@@ -61,9 +61,10 @@ export function silenceWatches(sessionMs: () => number, inBackground: InBackgrou
 }
 
 interface Sent {
-  readonly apiName: string
-  /** For how long a healthy broker may hold the response back. */
-  readonly mayWaitMs: number
+  readonly api: { readonly apiName: string }
+  /** For how long the request lets the broker hold the response back. */
+  readonly waitMs: number
+  readonly sentAt: number
 }
 
 /** One period of waiting for the first bytes of the oldest request's response. Times are by `now()`. */
@@ -80,7 +81,10 @@ interface Silence {
  * JoinGroup and SyncGroup wait for other members, and SaslAuthenticate for an identity provider. `ServiceFunctions`
  * limits the time to authenticate.
  */
-const waitForOthers = new Set(['JoinGroup', 'SyncGroup', 'SaslAuthenticate'])
+const waitForOthers = ['JoinGroup', 'SyncGroup', 'SaslAuthenticate']
+
+/** For how long a healthy broker may hold a response back. */
+const mayWaitMs = ({ api, waitMs }: Sent) => (waitForOthers.includes(api.apiName) ? maxDelayMs : waitMs)
 
 /**
  * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
@@ -93,6 +97,7 @@ export class SilenceWatch {
   private readonly inFlight: Sent[] = []
   private silence: Silence | undefined
   private oldestSince = 0
+  private throttledUntil = Number.NEGATIVE_INFINITY
   /** When the process was last seen to be blocked. A request's duration then says nothing about the broker's speed. */
   private blockedAt = Number.NEGATIVE_INFINITY
   private readonly alarm = new Alarm(time => {
@@ -110,18 +115,19 @@ export class SilenceWatch {
     private readonly inBackground: InBackground,
   ) {}
 
-  /** @param waitMs for how long the request itself lets the broker wait */
-  sent(apiName: string, waitMs: number): Sent {
-    const request = { apiName, mayWaitMs: waitForOthers.has(apiName) ? maxDelayMs : waitMs }
-    if (this.inFlight.push(request) === 1) this.watchOldest((this.oldestSince = now()))
-    return request
+  sent(request: Sent): void {
+    if (this.inFlight.push(request) === 1) this.watchOldest((this.oldestSince = request.sentAt))
   }
 
-  answered(request: Sent): void {
-    const time = now()
+  answered(request: Sent, time: number): void {
     if (time <= (this.silence?.lateAt ?? time) && this.blockedAt <= this.oldestSince)
-      this.learned().responded(request.apiName, time - this.oldestSince - request.mayWaitMs, this.usualMs())
+      this.learned().responded(request.api.apiName, time - this.oldestSince - mayWaitMs(request), this.usualMs())
     this.ended(request, time)
+  }
+
+  /** Called if the broker reads no further request until `time`, because the client exceeds a quota. */
+  throttled(time: number): void {
+    this.throttledUntil = time
   }
 
   ended(request: Sent, time = now()): void {
@@ -134,7 +140,7 @@ export class SilenceWatch {
   }
 
   private get hasCommit(): boolean {
-    return this.inFlight.some(({ apiName }) => apiName === 'OffsetCommit')
+    return this.inFlight.some(({ api }) => api.apiName === 'OffsetCommit')
   }
 
   private watchOldest(since: number): void {
@@ -142,24 +148,24 @@ export class SilenceWatch {
     this.silence = undefined
     if (!oldest) return
     const limitMs = Math.max(this.hasCommit ? commitMs : this.usualMs(), this.learned().longestAt(this.oldestSince))
-    const dueAt = since + limitMs + oldest.mayWaitMs
+    const dueAt = since + limitMs + mayWaitMs(oldest)
     this.silence = { since, bytesRead: this.connection.socket?.bytesRead, limitMs, dueAt, lateAt: dueAt + limitMs / 4 }
     this.alarm.ringBy(dueAt)
   }
 
   private check({ since, bytesRead, limitMs, lateAt }: Silence): void {
-    const { socket, requestQueue } = this.connection
+    const { socket } = this.connection
     const oldest = this.inFlight[0]!
     const isLate = now() > lateAt
     if (isLate) this.blockedAt = now()
-    const wasThrottled = requestQueue.throttledUntil > Date.now() - limitMs - oldest.mayWaitMs
+    const wasThrottled = this.throttledUntil > now() - limitMs - mayWaitMs(oldest)
     // The timeout restarts if bytes have arrived, the broker has throttled this client, or the alarm rang very late.
     // That means that this process was blocked or suspended, perhaps before it even sent the request.
     if (socket?.bytesRead !== bytesRead || wasThrottled || isLate) this.watchOldest(now())
     // An OffsetCommit was sent during this silence, so the longer timeout `commitMs` applies.
     else if (limitMs < commitMs && this.hasCommit) this.watchOldest(since)
     else {
-      this.learned().timedOut(oldest.apiName, limitMs)
+      this.learned().timedOut(oldest.api.apiName, limitMs)
       // Destroying the socket with an error makes kafkajs log a connection error, and reject the requests in flight.
       socket?.destroy(
         Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),

@@ -35,7 +35,6 @@ export interface Sender {
 /** What a socket adds to the methods of its kafkajs connection. */
 export interface SocketSteps {
   readonly refuseIfClosed: Step<KafkaJSConnection['connect']>
-  readonly send: Step<KafkaJSConnection['send']>
 }
 
 /** Builds an unconnected kafkajs pool. A socket uses only its first connection, which gets `stepsOfSocket`. */
@@ -239,11 +238,10 @@ export class Socket {
   private async open({ cluster, address, buildPool, watchSilence }: Endpoint): Promise<KafkaJSBroker> {
     const connectionPool = await buildPool(address ?? undefined, {
       refuseIfClosed: connect => (this.isClosed ? Promise.reject(closed()) : connect()),
-      send: (_, request) => wire.sendEncoded(request),
     })
     const connection = connectionPool.pool[0]!
     this.silence = watchSilence(connection)
-    const wire: Wire = new Wire(connection, this.silence, () => this.state === 'opening')
+    const wire = new Wire(connection, this.silence, () => this.state === 'opening')
     this.muteAuthentication(connection)
     connectionPool.send = request =>
       connection.send(adapt(withLeaderEpochs(request, broker))).then(this.notePartitionErrors, keepMemberId)

@@ -5,6 +5,7 @@ import { describeError } from '../../../support/errors'
 import { Condition, now, timers } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
+import { CommitWaits } from './commit-waits'
 
 /**
  * The delay before a commit is retried after REBALANCE_IN_PROGRESS, which usually lasts only briefly. If a rebalance
@@ -46,7 +47,7 @@ interface Pending extends Commit {
   backoff: Backoff
   isBackingOff: boolean
   /** Whether it was last sent with the package's metadata (see `PartitionCounts`). */
-  hasCount?: boolean
+  hasCount: boolean
 }
 
 /**
@@ -66,13 +67,14 @@ export class CommitQueue {
   lastRejection: CommitRejection | null | undefined
   /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */
   readonly changed = new Condition()
+  readonly waits: CommitWaits
   private readonly queued = new Map<string, Pending>()
   private readonly inFlight = new Map<string, Pending>()
   /**
    * The partitions whose queued commit the next `send()` has to look at. A commit that is backing off, or waits for a
    * commit in flight, is taken out of this set until that wait ends.
    */
-  private readonly unchecked = new Set<string>()
+  private unchecked = new Set<string>()
   /**
    * Since when commits have been failing, by `now()`. Cleared when the coordinator accepts all offsets of a request.
    */
@@ -83,7 +85,9 @@ export class CommitQueue {
    */
   private refused: { generation: number; since: number } | undefined
 
-  constructor(private readonly run: RunState) {}
+  constructor(private readonly run: RunState) {
+    this.waits = new CommitWaits(this, run.inBackground)
+  }
 
   get isIdle(): boolean {
     return this.inFlight.size === 0
@@ -108,13 +112,23 @@ export class CommitQueue {
   }
 
   add(commit: Commit, callback: Callback): void {
-    const queued = this.queued.get(commit.name)
-    const sent = this.inFlight.get(commit.name)
+    const { topic, name, entry, state } = commit
+    const queued = this.queued.get(name)
+    const sent = this.inFlight.get(name)
     const pending = queued ? Object.assign(queued, commit) : sent && isSame(sent, commit) ? sent : undefined
     if (!pending)
-      this.queued.set(commit.name, { ...commit, callbacks: [callback], backoff: new Backoff(), isBackingOff: false })
+      this.queued.set(name, {
+        topic,
+        name,
+        entry,
+        state,
+        callbacks: [callback],
+        backoff: new Backoff(),
+        isBackingOff: false,
+        hasCount: false,
+      })
     else if (!pending.callbacks.includes(callback)) pending.callbacks.push(callback)
-    this.unchecked.add(commit.name)
+    this.unchecked.add(name)
   }
 
   /** Rejects the queued commit of a partition that the member has given up or lost. */
@@ -126,8 +140,7 @@ export class CommitQueue {
 
   send(): void {
     const commits: Pending[] = []
-    for (const name of this.unchecked) {
-      this.unchecked.delete(name)
+    for (const name of this.takeUnchecked()) {
       const pending = this.queued.get(name)
       if (!pending) continue
       const isLost = pending.state ? pending.state.partition.phase === 'gone' : !this.run.membership.isAlive
@@ -137,6 +150,14 @@ export class CommitQueue {
       else commits.push(pending)
     }
     if (commits.length > 0) this.run.inBackground(() => this.request(commits))
+    this.waits.update()
+  }
+
+  private takeUnchecked(): Iterable<string> {
+    const { unchecked } = this
+    if (unchecked.size === 0) return []
+    this.unchecked = new Set()
+    return unchecked
   }
 
   private async request(commits: readonly Pending[]): Promise<void> {
@@ -148,13 +169,15 @@ export class CommitQueue {
       return entry
     })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
-    const errors = await coordinator
-      .send(broker => broker.offsetCommit({ ...identity, topics }))
-      .then(byName)
-      .then(
-        results => commits.map(({ name }) => errorOf(results.get(name))),
-        error => commits.map(() => error),
-      )
+    let errors: unknown[]
+    try {
+      const { groupId, memberId, groupGenerationId } = identity
+      const request = { groupId, memberId, groupGenerationId, topics }
+      const results = byName(await coordinator.send(broker => broker.offsetCommit(request)))
+      errors = commits.map(({ name }) => errorOf(results.get(name)))
+    } catch (error) {
+      errors = commits.map(() => error)
+    }
     const accepted = commits.filter((_, i) => !errors[i])
     this.isStalled = accepted.length < commits.length
     if (!this.isStalled) {
@@ -164,12 +187,12 @@ export class CommitQueue {
     }
     commits.forEach((pending, i) => {
       this.inFlight.delete(pending.name)
-      this.unchecked.add(pending.name)
+      if (this.queued.has(pending.name)) this.unchecked.add(pending.name)
       if (errors[i]) this.failed(pending, errors[i])
       else this.settle(pending, null)
     })
     if (accepted.length > 0)
-      this.run.service.events.committed({ ...identity, topics: byTopic(accepted, ({ entry }) => entry) })
+      this.run.service.events.committed(() => ({ ...identity, topics: byTopic(accepted, ({ entry }) => entry) }))
     this.changed.notify()
     this.send()
   }
@@ -231,6 +254,8 @@ export class CommitQueue {
     const { name, backoff } = pending
     const failure = { error, since: pending.failure?.since ?? now() }
     this.queued.set(name, { ...(newer ?? pending), callbacks, backoff, failure, isBackingOff: true })
+    // If the partition is gone, the next `send()` rejects the commit.
+    this.unchecked.add(name)
     // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
     this.retryTimer ??= timers.setTimeout(() => this.run.inBackground(() => this.retryNow()), delayMs)
   }

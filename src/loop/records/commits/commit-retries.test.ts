@@ -88,11 +88,11 @@ test('commits that fail one after another are retried in one request, and only a
   await fake.requests[2]!.respond({ error: kafkaError(12) }, {})
   expect(await outcomes).toEqual(['OFFSET_METADATA_TOO_LARGE', 'ok'])
   const topics = [{ topic: 't', partitions: [{ partition: 1, offset: 1 }] }]
-  expect([fake.events.committed.mock.calls, fake.a.committed.offset, fake.b.committed.offset]).toEqual([
-    [[{ topics }]],
-    0n,
-    1n,
-  ])
+  expect([
+    fake.events.committed.mock.results.map(({ value }) => [value]),
+    fake.a.committed.offset,
+    fake.b.committed.offset,
+  ]).toEqual([[[{ topics }]], 0n, 1n])
 })
 
 test.each([

@@ -4,7 +4,7 @@ import { pass } from '../../group/testing/fake-timers'
 import { makeLastCommits } from '../last-commits'
 import { chooseStartMs } from '../positions/starts'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError, standAt } from '../testing/fake-run'
-import { maxWaitMs } from './commits'
+import { maxWaitMs } from './commit-waits'
 
 const uncommitted = ({ commits }: FakeRun) =>
   commits.uncommitted().topics.flatMap(({ partitions }) => partitions.map(each => `${each.partition}@${each.offset}`))
@@ -93,15 +93,15 @@ test('a handler waits briefly for a commit, and not at all while the coordinator
   const fake = fakeRun()
   const { commits, a, requests } = fake
   void commit(fake, 1)
-  expect(await durationOf(commits.waitBriefly(a, 'sent'))).toBe(0)
-  expect(await durationOf(commits.waitBriefly(a, 'accepted'))).toBe(maxWaitMs)
-  expect(await durationOf(commits.waitBriefly(a, 'accepted'))).toBe(0)
+  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'sent', end)))).toBe(0)
+  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'accepted', end)))).toBe(maxWaitMs)
+  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'accepted', end)))).toBe(0)
   await requests[0]!.respond()
   for (const offset of [2, 3]) void commit(fake, offset)
   setTimeout(() => requests[1]!.respond(), 70)
-  expect(await durationOf(commits.waitBriefly(a, 'sent'))).toBe(70)
+  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'sent', end)))).toBe(70)
   await requests[2]!.respond({ error: kafkaError(27) })
-  expect(await durationOf(commits.waitBriefly(a, 'accepted'))).toBe(0)
+  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'accepted', end)))).toBe(0)
 })
 
 test('a release waits for the commits of all its partitions, until they are lost', async () => {
@@ -241,7 +241,7 @@ test("a partition's first commit, still pending, is not overwritten at a release
   await pass(chooseStartMs)
   void commit(fake, 9)
   void makeLastCommits([a], fake)
-  expect(await durationOf(commits.waitBriefly(a, 'sent'))).toBe(0)
+  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'sent', end)))).toBe(0)
   commits.withdrawIf(a, offset => offset > 5n, true)
   await requests[0]!.respond()
   expect(sentCommits()).toEqual(['0@9', '0@3'])

@@ -9,9 +9,6 @@ import { CommitLimits } from './commit-limits'
 import { type CommitFailure, CommitQueue, type CommitRejection, offsetOf } from './commit-queue'
 import { type CommittedOffset, noOffset } from './committed-offset'
 
-/** The longest a partition's handler waits for an auto commit. Then the commit continues in the background. */
-export const maxWaitMs = 500
-
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
   readonly limits: CommitLimits
@@ -155,7 +152,7 @@ export class Commits {
    */
   async autoCommitAndWait(state: PartitionState): Promise<void> {
     this.autoCommit(true)
-    await this.waitBriefly(state, 'accepted')
+    await new Promise<void>(resolve => this.waitBriefly(state, 'accepted', resolve))
     this.lastCommitAt = now()
   }
 
@@ -181,17 +178,12 @@ export class Commits {
   }
 
   /**
-   * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. It does not wait
+   * Calls `then` once the partition's commits are sent, or accepted, or after `maxWaitMs`. It does not wait
    * for retries: the coordinator refuses commits during a rebalance, and consumption goes on meanwhile, as far as
    * `limits` allow.
    */
-  async waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted'): Promise<void> {
-    const { queue } = this
-    const deadline = now() + maxWaitMs
-    while ((until === 'sent' ? queue.hasUnsent(name) : queue.latest(name)) && !queue.isStalled) {
-      if (now() >= deadline) queue.isStalled = true
-      else await queue.changed.wait(deadline - now())
-    }
+  waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted', then: () => void): void {
+    this.queue.waits.add(name, until, then)
   }
 
   /** Sends the queued commits now, without waiting for a request in flight. */

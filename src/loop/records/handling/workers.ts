@@ -78,7 +78,8 @@ export class Workers {
     run.turns.set(state.name, turn)
     try {
       // With a backlog, let the event loop send the next Fetch first. A CPU-bound handler would otherwise delay it.
-      const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && yieldToEventLoop()])
+      const taken = state.buffer.take()
+      const open = state.buffer.mayHaveBacklog ? (await Promise.all([taken, yieldToEventLoop()]))[0] : await taken
       if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
       if (turn.mayContinueOrWake() && !state.cursor.isPast(open.startOffset)) await this.handle(turn, open)
     } catch (error) {
@@ -88,7 +89,7 @@ export class Workers {
     } finally {
       turnEnded()
       run.turns.delete(state.name)
-      run.membership.changed.notify()
+      run.membership.changed.notifyOfRoutine()
     }
     this.seeks.update(state)
     if (run.service.autoCommit && this.isCommitDueOrWake(state)) {
@@ -98,8 +99,7 @@ export class Workers {
       const until = state.buffer.hasBacklog && !commits.isDueAfterRecount() ? 'sent' : 'accepted'
       this.autoCommit()
       state.awaitsCommit = true
-      run.inBackground(async () => {
-        await commits.waitBriefly(state, until)
+      commits.waitBriefly(state, until, () => {
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake(state)
       })

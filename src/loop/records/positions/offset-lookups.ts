@@ -44,8 +44,11 @@ export class OffsetLookups {
     private readonly validation: PositionValidation,
   ) {}
 
-  /** Sends the offset lookups that are due, grouped by broker. Resolves when all have been answered or have failed. */
-  async update(changed: readonly PartitionState[]): Promise<void> {
+  /**
+   * Sends the offset lookups that are due, grouped by broker. Resolves when all have been answered or have failed.
+   * Returns undefined if none is due.
+   */
+  update(changed: readonly PartitionState[]): Promise<void> | undefined {
     const { cluster } = this.run
     for (const state of changed) {
       const leader = cluster.leaderOf(state.topic, state.partition.id)?.nodeId
@@ -55,6 +58,11 @@ export class OffsetLookups {
       if (state.log.needsCheck) state.cursor.logMayHaveChanged()
     }
     const due = changed.filter(state => state.cursor.lookup && this.mayLookUpOrWake(state))
+    return due.length > 0 ? this.lookUpAll(due) : undefined
+  }
+
+  private async lookUpAll(due: readonly PartitionState[]): Promise<void> {
+    const { cluster } = this.run
     const targetOf = ({ cursor: { lookup }, topic, partition }: PartitionState) =>
       lookup === 'committed' || lookup === 'rewind' ? 'coordinator' : cluster.leaderOf(topic, partition.id)?.nodeId
     const lookups: Promise<void>[] = []

@@ -109,7 +109,7 @@ function fakeService({ maxWaitTime = 5000, minBytes = 1, maxBytes = 1000, isolat
       fetchEnded: jest.fn(),
       batchStarted: jest.fn(),
       batchEnded: jest.fn(),
-      committed: jest.fn(),
+      committed: jest.fn((request: () => unknown) => request()),
       handlerFailed: jest.fn(),
       offsetOutOfRange: jest.fn(),
       readReplicaChanged: jest.fn(),
@@ -171,7 +171,7 @@ export function fakeRun(options: Options = {}) {
     maxAgeMs: 300_000,
   }
   const reporter = { warnOnce: jest.fn(), featureUnavailable: jest.fn(), forget: jest.fn() }
-  const coordinator = { send, failed: jest.fn() }
+  const coordinator = { identity: {}, send, failed: jest.fn() }
   const passes: (number[] | 'all')[] = []
   const update = (changed: readonly PartitionState[], isAll: boolean) =>
     passes.push(isAll ? 'all' : changed.map(({ partition }) => partition.id))
