@@ -153,7 +153,10 @@ export class Cluster extends KnownTopics {
       while (!response) {
         // If only one broker was known, new metadata may name a second broker while the request waits.
         const isOther = (each: Address) => address && keyOf(each) !== keyOf(address)
-        const second = wasAlone ? [...this.brokers.values()].find(isOther) : otherAddress
+        const planned = wasAlone ? [...this.brokers.values()].find(isOther) : otherAddress
+        // The broker that responded last before the request may have done so while it shut down.
+        const responder = this.brokers.get(this.responder?.nodeId ?? -1)
+        const second = responder && isOther(responder) ? responder : planned
         if (second === undefined) response = await within(first, hedgeMs)
         else response = await Promise.any([first, this.send(second, request)]).catch(() => first)
       }
