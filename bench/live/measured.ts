@@ -20,13 +20,14 @@ export const peakMegabytes = () => Math.max(peakBytes, process.memoryUsage.rss()
 
 /** What a measured consumer connects to, and as which contender. */
 export interface Target {
-  contender: Contender
+  /** `plain` is kafkajs with `stickyAssignor()`. */
+  contender: Contender | 'plain'
   broker: string
   groupId: string
   clientId?: string
   credentials?: KafkaAddress['credentials']
   routes?: Record<number, number>
-  /** Options for the package's assignor. */
+  /** Options for the package's cooperative assignor. */
   options?: object
 }
 
@@ -34,11 +35,13 @@ export function consumerOf(target: Target, config?: Partial<ConsumerConfig>) {
   const { contender, broker, groupId, clientId = 'kafkajs', routes, options } = target
   // A process loads only the client that it measures, so that no other's code counts as its memory.
   const { Kafka, logLevel }: typeof import('kafkajs') = require('kafkajs')
-  const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
+  const sticky: typeof import('../../src') | false = contender !== 'stock' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
   const client = { brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING }
   const kafka = new Kafka({ ...client, ...target.credentials, ...(routes && { socketFactory: routedSockets(routes) }) })
-  const assigners = sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor(options)] }
+  const assignor =
+    sticky && (contender === 'plain' ? sticky.stickyAssignor() : sticky.cooperativeStickyAssignor(options))
+  const assigners = assignor && { partitionAssigners: [assignor] }
   return kafka.consumer({ groupId, ...config, ...assigners })
 }
 

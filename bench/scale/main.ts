@@ -1,26 +1,30 @@
 /**
- * Measures a large group, with this package and with stock kafkajs. It starts under an injected fault, as if the broker
- * were `creating` its partitions. Then the members of one process `leave` and `return`, and the group goes on
- * `running`.
+ * Measures a large group on Node 24: with stock kafkajs, `cooperativeStickyAssignor()` (`ours`) and `stickyAssignor()`
+ * (`plain`). It starts under an injected fault, as if the broker were `creating` its partitions. Then the members of one
+ * process `leave` and `return`, and the group goes on `running`.
  *
- *     npm run bench:scale -- [--only creating,leave,return,running] [--runs 3] [--members 200] [--processes 10]
- *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
- *                            [--options '{"stateDirectory":false}']
+ *     npm run bench:scale -- [--only creating,leave,return,running] [--sides ours,plain] [--runs 3] [--members 200]
+ *                            [--processes 10] [--partitions 3000] [--topics 30] [--settle-seconds 30]
+ *                            [--step-seconds 6] [--running-seconds 90] [--options '{"stateDirectory":false}']
+ *
+ * With `--runs 1 --running-seconds 15`, it takes about four minutes.
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { movedBetween, type Owners } from '../../test/support/broker-view'
+import { percentile } from '../../test/support/figures'
+import { installNodeRelease, nodeReleases } from '../../test/support/node-releases'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
 import { now, sleep, until } from '../../test/support/wait'
 import { type Broker, startBroker, withTraffic } from '../live/broker'
 import { startChild } from '../live/child'
-import { compare, comparisonOptions, comparisonTable } from '../live/compare'
-import type { Contender } from '../live/measured'
-import { origin, select } from '../live/page'
+import { comparisonOptions, inTurns } from '../live/compare'
+import type { Target } from '../live/measured'
+import { figure, origin, select, table } from '../live/page'
 import type { MembersCommands } from './members'
 
-/** `megabytes` and `stallMs` are the highest of any process since its start. The others cover one step of the group. */
+/** `megabytes` is the highest of any process since its start. The others cover one step of the group. */
 type Step = Partial<Record<keyof typeof units, number>>
 
 const units = {
@@ -36,10 +40,12 @@ const units = {
 const rows: Record<string, (keyof Step)[]> = {
   // The time until the group is stable is left out, because it would only compare reactions to the injected fault.
   creating: ['cpuSeconds', 'megabytes', 'stallMs', 'crashes'],
-  leave: ['seconds', 'moved', 'cpuSeconds'],
-  return: ['seconds', 'moved', 'cpuSeconds'],
-  running: ['megabytes', 'heapMegabytes'],
+  leave: ['seconds', 'moved', 'cpuSeconds', 'stallMs'],
+  return: ['seconds', 'moved', 'cpuSeconds', 'stallMs'],
+  running: ['cpuSeconds', 'megabytes', 'heapMegabytes'],
 }
+
+const titles = { ours: '`cooperativeStickyAssignor()`', plain: '`stickyAssignor()`' }
 
 const { values } = parseArgs({
   options: {
@@ -50,10 +56,13 @@ const { values } = parseArgs({
     topics: { type: 'string', default: '30' },
     'settle-seconds': { type: 'string', default: '30' },
     'step-seconds': { type: 'string', default: '6' },
+    'running-seconds': { type: 'string', default: '90' },
+    sides: { type: 'string' },
     options: { type: 'string', default: '{}' },
   },
 })
 const chosen = select(rows, values.only?.split(','))
+const sides = select(titles, values.sides?.split(',')) as [keyof typeof titles, string][]
 const wanted = chosen.map(([name]) => name)
 const topics = Array.from({ length: Number(values.topics) }, (_, i) => `scale-${i}`)
 const names = Array.from({ length: Number(values.members) }, (_, i) => `member-${i}`)
@@ -68,17 +77,32 @@ async function main(argv: string[]): Promise<number> {
   if (!Number.isInteger(partitions)) throw new Error('--partitions must be a multiple of --topics')
   if (processes < 2) throw new Error('--processes must be 2 or more')
 
+  const node = await installNodeRelease(nodeReleases[24])
   const broker = await startBroker()
   for (const topic of topics) await createTopics(broker.admin, { [topic]: partitions })
-  const cells = await withTraffic(broker, { topics, partitions, perSecond: 50 }, async () => {
+  const results = await withTraffic(broker, { topics, partitions, perSecond: 50 }, async () => {
     // Wait before measuring, because the broker stays busy with the new partitions long after it reports them as ready.
     await sleep(Number(values['settle-seconds']) * 1000)
-    return compare('scale', Number(values.runs), contender => measure(broker, contender))
+    const contenders = ['stock' as const, ...sides.map(([side]) => side)]
+    return inTurns('scale', contenders, Number(values.runs), contender => measure(broker, contender, node))
   })
   const lines = chosen.flatMap(([name, shown]) =>
-    shown.map(key => [`\`${name}\`: ${units[key]}`, ...cells(steps => steps[name]![key]!)]),
+    shown.map(key => {
+      const median = (side: Target['contender']) =>
+        percentile(
+          results[side].map(steps => steps[name]![key]!),
+          0.5,
+        )
+      const stock = median('stock')
+      const besideStock = sides.flatMap(([side]) => [
+        figure(median(side)),
+        stock > 0 ? figure(median(side) / stock) : '–',
+      ])
+      return [`\`${name}\`: ${units[key]}`, figure(stock), ...besideStock]
+    }),
   )
-  console.log(`${origin('bench:scale', argv)}\n\n${comparisonTable(values.runs, lines)}`)
+  const heads = [`median of ${values.runs}`, 'kafkajs', ...sides.flatMap(([, title]) => [title, 'ratio'])]
+  console.log(`${origin('bench:scale', argv, nodeReleases[24])}\n\n${table(heads, lines)}`)
   return 0
 }
 
@@ -86,9 +110,9 @@ async function main(argv: string[]): Promise<number> {
  * Starts a group, lets the members of one process leave, and starts them again. Returns those of the steps that
  * are in `wanted`. If `creating` is, the group starts as if the broker were still creating the partitions.
  */
-async function measure(broker: Broker, contender: Contender) {
+async function measure(broker: Broker, contender: Target['contender'], node: string) {
   const groupId = randomUUID()
-  const children = Array.from({ length: processes }, () => startChild<MembersCommands>('bench/scale/members.ts'))
+  const children = Array.from({ length: processes }, () => startChild<MembersCommands>('bench/scale/members.ts', node))
   const target = { contender, broker: broker.address, groupId, topics, options: JSON.parse(values.options) }
   const start = (process: number) => children[process]!.call('start', { ...target, names: namesIn(process) })
   const usage = () => Promise.all(children.map(child => child.call('usage')))
@@ -133,7 +157,7 @@ async function measure(broker: Broker, contender: Contender) {
     steps.leave = await step(names.length - namesIn(0).length, stepSeconds, () => children[0]!.call('leave'))
     steps.return = await step(names.length, stepSeconds, () => start(0))
     if (!wanted.includes('running')) return steps
-    steps.running = await step(names.length, 15 * stepSeconds, async () => {})
+    steps.running = await step(names.length, Number(values['running-seconds']), async () => {})
     // Only the last step forces a garbage collection, which would lower the peak memory of later steps.
     steps.running.heapMegabytes = Math.max(...(await Promise.all(children.map(child => child.call('heapMegabytes')))))
     return steps

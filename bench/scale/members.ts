@@ -55,7 +55,12 @@ const commands = {
     return process.memoryUsage().heapUsed / 2 ** 20
   },
   joins: () => [...lastJoins.values()],
-  usage: () => ({ stallMs: loopDelay.max / 1e6, megabytes: peakMegabytes(), cpuSeconds: cpuSeconds(), crashes }),
+  /** `stallMs` is the longest since the previous call. */
+  usage() {
+    const stallMs = loopDelay.max / 1e6
+    loopDelay.reset()
+    return { stallMs, megabytes: peakMegabytes(), cpuSeconds: cpuSeconds(), crashes }
+  },
 }
 export type MembersCommands = typeof commands
 serve(commands)
