@@ -8,7 +8,9 @@ export const rackKeptMs = 3_600_000
 /** For each partition of a topic, the distinct racks of its replicas. Null stands for an unknown rack. */
 export type TopicRacks = readonly (readonly (string | null)[])[]
 
-export const withoutRacks = (partitions: number): TopicRacks => Array.from({ length: partitions }, () => [])
+const noRacks: readonly string[] = []
+
+export const withoutRacks = (partitions: number): TopicRacks => new Array(partitions).fill(noRacks)
 
 /** Its requests must never create a topic, and must not reject for the error of one topic. */
 export type MetadataSource = Pick<Broker, 'metadata'>
@@ -64,9 +66,13 @@ export class Topics {
   }
 
   private racksOf(partitions: readonly PartitionMetadata[]): TopicRacks {
-    const racks: (string | null)[][] = partitions.map(() => [])
-    for (const { partitionId, replicas } of partitions)
-      racks[partitionId] = [...new Set(replicas.map(node => this.racks.get(node)?.rack ?? null))]
-    return Array.from(racks, entry => entry ?? [])
+    const racks = [...withoutRacks(partitions.length)]
+    /** Partitions with equal replicas often share one array. */
+    const known = new Map<readonly number[], TopicRacks[number]>()
+    for (const { partitionId, replicas } of partitions) {
+      if (!known.has(replicas)) known.set(replicas, [...new Set(replicas.map(id => this.racks.get(id)?.rack ?? null))])
+      racks[partitionId] = known.get(replicas)!
+    }
+    return Array.from(racks, entry => entry ?? noRacks)
   }
 }

@@ -6,6 +6,7 @@ import { failedAssumptions } from '../kafkajs/assumptions'
 import type { KafkaJSCluster, KafkaJSConnection } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
 import { type Step, type Steps, wrap } from '../kafkajs/steps'
+import { withSharedReplicas } from './decoding/metadata-response'
 import type { BuildPool, SocketSteps } from './sockets/socket'
 import { tolerateGoneTopics } from './workarounds/gone-topics'
 import { stopIdlePolling } from './workarounds/idle-queues'
@@ -95,7 +96,7 @@ function patchConnection(
   wrap(connection, 'connect', [socket?.refuseIfClosed, reconnects?.connect, workarounds?.functions?.connect])
   wrap(connection, 'disconnect', [reconnects?.disconnect])
   // On one of this package's sockets, `Wire` replaces these methods.
-  wrap(connection, 'send', [workarounds?.goneTopics.send])
+  wrap(connection, 'send', [workarounds?.goneTopics.send, workarounds && withSharedReplicas])
   const { requestQueue } = connection
   const idle = workarounds && stopIdlePolling(connection)
   wrap(requestQueue, 'scheduleCheckPendingRequests', [idle?.scheduleCheckPendingRequests])

@@ -47,16 +47,24 @@ export class TopicWatch {
       if (checks === 0 && !planned) ms = Math.min(ms, secondRoundMs)
       if (mayRejoin && [...planned!.values()].includes(null)) ms = Math.min(ms, missingTopicMs(now() - startedAt))
       await this.sleep(ms)
-      const current = await this.group.topics.read(topics).catch(() => undefined)
+      const checked = await this.check(topics, planned)
       if (stops !== this.stops) return
       // A check that fails is repeated at the next interval.
-      if (!current) continue
-      // A follower stores no racks, because only the leader knows whether the plan depends on them.
-      planned ??= baselineOf(topics, current)
-      const reason = firstChange(planned, current)
+      if (!checked) continue
+      const { reason } = checked
+      planned = checked.baseline
       if (reason && mayRejoin) return this.onChange(reason)
       mayRejoin ||= reason !== undefined
     }
+  }
+
+  /** A method of its own, because `watch()` would keep the whole response in memory while it sleeps. */
+  private async check(topics: readonly string[], planned: Baseline | undefined) {
+    const current = await this.group.topics.read(topics).catch(() => undefined)
+    if (!current) return undefined
+    // A follower stores no racks, because only the leader knows whether the plan depends on them.
+    if (!planned) return { baseline: baselineOf(topics, current), reason: undefined }
+    return { baseline: planned, reason: firstChange(planned, current) }
   }
 
   /**

@@ -13,7 +13,7 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { compile } from '../../../../test/support/compile'
 import { defaultStateDirectory } from '../../../options/defaults'
 import { timers } from '../../../support/timing'
-import { StateDirectory } from './state-directory'
+import { maxProbes, StateDirectory } from './state-directory'
 import { remedyFor } from './state-folder'
 
 jest.setTimeout(120_000)
@@ -65,6 +65,15 @@ describe('a process that is gone leaves the proof behind', () => {
     await killed()
     expect([await dead(), await dead('payments')]).toEqual([['wait'], []])
     expect(errors).toEqual([])
+  })
+
+  test('among many that live, to whose sockets nobody has to connect on Linux', async () => {
+    await killed()
+    await Promise.all(Array.from({ length: maxProbes }, () => open().keep('alive')))
+    let connections = 0
+    const hook = createHook({ init: (_, type) => void (connections += Number(type === 'PIPECONNECTWRAP')) }).enable()
+    expect(await dead().finally(() => hook.disable())).toEqual(['wait'])
+    expect(connections).toBe(os.platform() === 'linux' ? 1 : maxProbes + 1)
   })
 
   // With `return`, this also shows that the socket and its timer do not keep a process alive.

@@ -12,6 +12,8 @@ const renewMs = 60_000
 const staleMs = 10 * renewMs
 /** How many files a starting member checks for their age. It adds only two files, so stale files cannot pile up. */
 const sampleSize = 16
+/** With more state files than this, reading the kernel's list of sockets costs less than connecting to each. */
+export const maxProbes = 16
 /** The longest path of a Unix socket on macOS; Linux allows four bytes more. Node silently truncates a longer path. */
 const maxSocketPathBytes = 103
 /**
@@ -98,7 +100,8 @@ export class StateDirectory {
       const names = (await fs.readdir(folder)).filter(name => fileName.test(name))
       await Promise.allSettled(sampleOf(names).map(name => removeIfStale(join(folder, name))))
       const stateFiles = names.filter(name => name.startsWith(scope) && !/\.(sock|new)$/.test(name))
-      const read = ([base, kind]: string[]) => readIfDead(join(folder, base!), kind!)
+      const living = stateFiles.length > maxProbes ? await listedSockets() : undefined
+      const read = async ([base, kind]: string[]) => (living?.has(base!) ? [] : readIfDead(join(folder, base!), kind!))
       // Skip a file that cannot be read: another process may have renamed or deleted it, or it may be incomplete.
       const skip = (error: unknown) => {
         if (error instanceof NewerFormatError) this.onError(error)
@@ -201,6 +204,15 @@ async function readOwnFile(path: string): Promise<string> {
   } finally {
     await file.close()
   }
+}
+
+/**
+ * The SCOPE-RANDOM names of the open sockets that Linux lists, by the path to which they were bound. A socket that is
+ * missing may still be open, in another network namespace.
+ */
+async function listedSockets(): Promise<Set<string>> {
+  const list = await fs.readFile('/proc/net/unix', 'utf8').catch(() => '')
+  return new Set(list.match(/[0-9a-f]{12}-[0-9a-f]{8}(?=\.new$)/gm))
 }
 
 const isRefused = (path: string): Promise<boolean> =>
