@@ -10,10 +10,7 @@
  *   `pool` and `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`.
  * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and static.test.ts
  *   fails.
- * - `cluster.findBroker` and `cluster.brokerPool.refreshMetadata` are not checked, because they are needed only under
- *   kafkajs' own loop: with the plain assigner, and in a fallback (`kafkajs-loop/former-leaders.ts`). That file also
- *   relies on `ConsumerGroup.recoverFromFetch`, which must answer an error named `KafkaJSBrokerNotFound` with a
- *   metadata refresh and no join.
+ * - `cluster.findBroker` and `cluster.fetchTopicsOffset` are not checked, because only the plain assigner wraps them.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */
 const assumptions = {

@@ -1,6 +1,6 @@
 // Wraps the methods of one consumer's cluster object and of its connections. Each method is wrapped once, in this file,
-// with its steps listed in the order in which they are called. docs/maintainers/architecture.md says why each step is
-// needed.
+// with its steps listed in the order in which they are called. The file of each step says why it is needed, and
+// docs/maintainers/architecture.md lists all that is patched.
 
 import { failedAssumptions } from '../kafkajs/assumptions'
 import type { KafkaJSCluster, KafkaJSConnection } from '../kafkajs/internals'

@@ -11,7 +11,8 @@ interface RunningCall {
 
 /**
  * Tracks the calls of one consumer's `onPartitionsAssigned` that are still running. A call cannot be interrupted, so it
- * may go on after its partitions have been revoked, and after the `run()` in which it began has ended.
+ * may go on after its partitions have been revoked, and after the `run()` in which it began has ended. Its late
+ * `commitOffsets()` takes effect if the member has the partition at that time.
  */
 export class AssignedCalls {
   private readonly byName = new Map<string, RunningCall>()

@@ -7,6 +7,9 @@ import { isKept, type Partition } from './partitions'
  * Retries `onPartitionsAssigned` after it has thrown. The error does not say which partition caused it. So the first
  * retry is for a single unit (a partition, or a set of co-partitioned partitions), and each success doubles the number
  * of units in the next retry.
+ *
+ * `pause()` holds no retry back. A partition that hangs holds up the others of its call. If the service's timeout for a
+ * whole call is too short for two partitions, every other call fails.
  */
 export class AssignedRetries {
   private readonly failedBefore = new WeakSet<Partition>()

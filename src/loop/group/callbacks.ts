@@ -11,7 +11,8 @@ import { leaseOf } from './lease'
 /**
  * How long a rebalance, and the next callback in the queue, wait for a partition callback. An eager member does not
  * rejoin while it waits. So the limit has to be below the time for which the coordinator waits for that member, or the
- * member would be removed from the group.
+ * member would be removed from the group. `onPartitionsLost` waits no longer for running handlers either. A slower one
+ * learns of the loss from `heartbeat()` and `isStale()`.
  */
 export const callbackTimeoutOf = (config: GroupConfig): number => leaseOf(config) / 2
 

@@ -1,7 +1,7 @@
 import type { Round } from '../../report/reporter'
 import type { Partition } from './partitions'
 
-/** What the member needs from the code that consumes its partitions, which is in `src/records/`. */
+/** What the member needs from the code that consumes its partitions, which is in `src/loop/records/`. */
 export interface PartitionConsumer {
   /** Called after each round with the new partitions, if any. They may be consumed once their `phase` is `active`. */
   assigned(partitions: readonly Partition[]): void

@@ -7,7 +7,8 @@ import type { Obstacles } from '../records/handling/obstacles'
  * when two partitions have failed with no progress in between, until any handler makes progress.
  *
  * `FailingPartition` is not enough for that, because it begins at a partition's second error. Partitions take turns, so
- * if each call ends in a timeout, that error comes only after minutes.
+ * if each call ends in a timeout, that error comes only after minutes. This class misses a handler that calls
+ * `heartbeat()` in each failing call, because that is progress.
  */
 export class FailingHandler {
   /** When the stall began, by `now()`; null if there is none. */

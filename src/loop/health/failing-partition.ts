@@ -7,7 +7,8 @@ import type { Obstacle, Retry } from '../records/handling/obstacles'
  *
  * Only a retry can show whether the cause of the error is gone, and in a backlog that retry can take minutes to come or
  * to end. So the stall stands still while the retry makes progress, or waits for handlers that do, and it catches up if
- * the retry fails too. The stall never gets shorter, because an alert would flap.
+ * the retry fails too. The stall never gets shorter, because an alert would flap. So an alert lasts until the
+ * partition's turn in a backlog, or until a replay has passed the failing record.
  */
 export class FailingPartition {
   /** The length that the stall had reached at the last update. */

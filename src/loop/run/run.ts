@@ -27,7 +27,7 @@ export interface RunListener {
 
 /**
  * Replaces kafkajs' runner for one `consumer.run()`, until the consumer stops or crashes. Connects kafkajs' methods and
- * events to this package's group member (`src/group/`) and consume loop (`src/records/`).
+ * events to this package's group member (`src/loop/group/`) and consume loop (`src/loop/records/`).
  */
 export class Run {
   readonly membership: Membership

@@ -19,6 +19,9 @@ export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming 
  * on their way to them, so a later rebalance or another leader reaches the same plan. docs/maintainers/algorithm.md
  * lists the steps.
  *
+ * If a deploy adds a topic, the first new member takes all of it, and so succeeds nobody: one old member waits until its
+ * `timeoutMs`. If a deploy drops a topic, the last old members have nobody to give it to, and wait as long.
+ *
  * @returns an outcome without `handOvers` if no hand-over or warm-up is under way.
  */
 export function* planHandOvers({ group, claims, racks }: Input, evenTopics: boolean): Work<Outcome> {

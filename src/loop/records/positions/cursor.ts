@@ -42,8 +42,17 @@ export interface SentLookup {
 /**
  * Holds one partition's position, the offset lookup that the partition waits for, and its fetched records. Workers take
  * records out of the buffer. Every other change goes through a method below, which is named after the event that has
- * happened, and throws if that event is impossible in the current state. docs/maintainers/architecture.md has a diagram
- * of the states.
+ * happened, and throws if that event is impossible in the current state.
+ *
+ * ```
+ * initializing ── no offset ──► awaiting-reset ◄── a seek to -1 or -2
+ *      │                             │
+ *      └──────────► fetching ◄───────┘◄── a seek to an offset
+ *                   ▲      ▲
+ *   a new leader,   │      │  rebalance events with uncommitted records,
+ *   or out of range ▼      ▼  or an interrupted transaction
+ *   awaiting-validation ─► awaiting-rewind
+ * ```
  *
  * **A response is used only if the state has not changed since the request was sent.** Each transition creates a new
  * state object, so `lookupEnded()` recognizes an outdated lookup by comparing the objects. A Fetch response is used

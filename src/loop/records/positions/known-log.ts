@@ -19,6 +19,9 @@ export interface LogBounds {
  * Remembers the leader and the leader epochs of a partition's fetched records, to detect log truncation. A replica that
  * becomes the leader in an unclean election may lack the last records, and then reuses their offsets for new records.
  * `PositionValidation` makes the check that this class asks for.
+ *
+ * If the same broker leads again, and its log has grown back to exactly the position, only the next record shows the
+ * truncation. A topic that is recreated within a second goes unnoticed, as in kafkajs.
  */
 export class KnownLog {
   #needsCheck = false

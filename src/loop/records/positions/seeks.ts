@@ -110,7 +110,7 @@ export class Seeks {
    * still gain partitions, at a time when a kafkajs consumer would have left the group. A pending seek for such a
    * partition may be days old. Applying the seek would repeat or skip records, and reading without the seek could skip
    * records of a service that stores its own offsets. If the service seeks again during the hand-over, the partition is
-   * read after all.
+   * read after all. Until then it is not even fetched, as its records would fill the buffers and starve the others.
    */
   private shouldHoldBack(state: PartitionState): boolean {
     return this.run.isStopped || (this.run.membership.handOver === 'leaving' && this.has(state))

@@ -1,5 +1,4 @@
-// The examples whose figures docs/maintainers/offsets.md quotes. Each is followed by a test of the advice that
-// docs/differences.md gives.
+// Examples of how the package's loop differs from kafkajs'. Each is followed by a test of its remedy.
 import type { EachBatch, Service, ServiceOptions } from '../../driver/service'
 import { aboveStock, at, atLeast, atMost, type Expected, fail, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'

@@ -56,7 +56,7 @@ const loggerKeepsThrowing: Script = async testbed => {
   await sim.start({}, quick)
   await sim.outage(2000)
   await sleep(10_000)
-  // The debug lines of kafkajs' fetch manager at a start cannot be guarded (docs/maintainers/kafkajs-loop.md).
+  // The debug lines of kafkajs' fetch manager at a start cannot be guarded (src/kafkajs/loggers.ts).
   service.kafka.logger().setLogLevel(logLevel.INFO)
   sim.fill(10)
   await sleep(20_000)
