@@ -20,7 +20,15 @@ import type { ServiceCommands } from './service'
 import { allSides, type Client } from './sides'
 
 const parse = (args: string[]) =>
-  parseArgs({ args, options: { ...comparisonOptions, ...otherClientsOptions, backlogs: { type: 'boolean' }, 'low-traffic': { type: 'boolean' } } }).values
+  parseArgs({
+    args,
+    options: {
+      ...comparisonOptions,
+      ...otherClientsOptions,
+      backlogs: { type: 'boolean' },
+      'low-traffic': { type: 'boolean' },
+    },
+  }).values
 type Options = ReturnType<typeof parse>
 
 async function main(argv: string[]): Promise<number> {

@@ -43,7 +43,12 @@ export function readMetadataResponse(bytes: Buffer, version: number) {
   })
   return {
     clientSideThrottleTime: fields.int32(),
-    brokers: fields.array(() => ({ nodeId: fields.int32(), host: fields.string(), port: fields.int32(), rack: fields.string() || null })),
+    brokers: fields.array(() => ({
+      nodeId: fields.int32(),
+      host: fields.string(),
+      port: fields.int32(),
+      rack: fields.string() || null,
+    })),
     clusterId: fields.string(),
     controllerId: fields.int32(),
     topicMetadata: fields.array(readTopic),
