@@ -53,7 +53,8 @@ export class Wire {
   }
 
   /** Sends a request that kafkajs encodes and decodes. */
-  private readonly sendEncoded: KafkaJSConnection['send'] = async ({ request, response, logResponseError = true }) => {
+  private readonly sendEncoded: KafkaJSConnection['send'] = async protocol => {
+    const { request, response, requestTimeout, logResponseError = true } = protocol
     const { broker, clientId, logger } = this.connection
     const lines = linesOf(request)
     const logged = (error: Error) => {
@@ -68,7 +69,7 @@ export class Wire {
       decode: body => (response.decode(Buffer.concat(body)) as Promise<object>).catch(logged),
       parse: decoded => response.parse(decoded).catch(logged),
     }
-    return this.send(format, (await request.encode()).buffer)
+    return this.send(format, (await request.encode()).buffer, requestTimeout)
   }
 
   /** @param waitMs for how long the broker may hold the response back, if that is known */
