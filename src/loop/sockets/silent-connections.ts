@@ -135,7 +135,10 @@ export class SilenceWatch {
     this.watchOldest((this.oldestSince = time))
   }
 
+  /** Forgets the requests in flight too, because rejecting one of them would set the alarm for the next. */
   close(): void {
+    this.inFlight.length = 0
+    this.silence = undefined
     this.alarm.clear()
   }
 
