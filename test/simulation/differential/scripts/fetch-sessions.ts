@@ -1,4 +1,6 @@
 // In a fetch session (KIP-227), requests and responses list only the partitions that have changed.
+import type { ServiceOptions } from '../../driver/service'
+import type { Partition } from '../../kafka/cluster'
 import type { SessionRules } from '../../kafka/fetch-sessions'
 import { below, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
@@ -77,7 +79,50 @@ const unfairBroker: Script = async testbed => {
   sim.check('mostToFewest', Math.max(...range(6).map(handledOf)) / Math.min(...range(6).map(handledOf)), below(2))
 }
 
+/**
+ * Something happens to a quiet partition, and then it gets two records. Heartbeats are rare and a worker is
+ * always idle, because a heartbeat or a wait for a worker makes the consumer look at all partitions.
+ */
+const quietPartitions =
+  (options: ServiceOptions): Script =>
+  async testbed => {
+    const sim = testbed({ brokers: 3, racks: 3, partitions: 9 })
+    const { cluster } = sim
+    const pod = await sim.start({ partitionsConsumedConcurrently: 3 }, { heartbeatInterval: 9000, ...options })
+    const { consumer } = pod
+    const pauseBriefly = async (topics: { topic: string; partitions?: number[] }[]) => {
+      consumer.pause(topics)
+      await sleep(cluster.random.logUniform(1, 12_000))
+      consumer.resume(topics)
+    }
+    const events: Record<string, (partition: Partition) => unknown> = {
+      pause: ({ id }) => pauseBriefly([{ topic, partitions: [id] }]),
+      pauseOfTopic: () => pauseBriefly([{ topic }]),
+      seek: ({ id, end }) => consumer.seek({ topic, partition: id, offset: String(end) }),
+      election: partition => cluster.moveLeader(partition, cluster.random.pick(partition.replicas)),
+      eviction: ({ leader }) => cluster.broker(leader).sessions.clear(),
+    }
+    for (const [name, happen] of Object.entries(events)) {
+      const before = sim.handled.length
+      for (const _ of range(20)) {
+        await sleep(cluster.random.logUniform(1, 12_000))
+        const partition = cluster.random.pick(cluster.partitions)
+        await happen(partition)
+        for (const _ of range(2)) {
+          sim.send(partition.id)
+          await sim.until(() => sim.unhandled === 0)
+        }
+      }
+      const waitMs = Math.max(...sim.handled.slice(before).map(({ waitMs }) => waitMs!))
+      sim.check(`waitMs after ${name}`, Math.round(waitMs), below(2000))
+    }
+    sim.check('fetchesForEachRecord', pod.sent('Fetch').length / sim.sent, below(10))
+    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
+  }
+
 export default {
+  'fetch sessions: a quiet partition wakes at once': withoutStock(quietPartitions({})),
+  'fetch sessions: a quiet partition wakes at a read replica': withoutStock(quietPartitions({ rackId: 'rack1' })),
   'fetch sessions: a record is fetched without naming 11 idle partitions': withoutStock(idlePartitions(12)),
   'fetch sessions: nor 299': withoutStock(idlePartitions(300)),
   'fetch sessions: a broker grants none': withoutStock(underRules({ slots: 0 }, 1)),
