@@ -1,5 +1,5 @@
 # `docker compose up` runs a Kafka broker, a producer and three consumers, and logs how many partitions move with this
-# package and with kafkajs' default assigner. examples/README.md has a walkthrough.
+# package and with kafkajs' default assigner. examples/orders/README.md has a walkthrough.
 # `ASSIGNOR=plain docker compose up` shows the plain assigner instead of the cooperative one.
 # Needs Compose v2 or newer, or docker-compose 1.29.
 services:

@@ -66,7 +66,7 @@ const assignor = cooperativeStickyAssignor({
   onPartitionsAssigned: openProducers,
   onPartitionsRevoked: closeProducers,
   onPartitionsLost: closeProducers,
-  // Rebalance listeners must only observe: see the package's docs/api.md#servicekeepsuncommittedrecords.
+  // Rebalance listeners must only observe: see the package's docs/guarantees.md#rebalance-listeners.
   serviceKeepsUncommittedRecords: true, // or else a GROUP_JOIN listener could make the consumer repeat a batch
 })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })

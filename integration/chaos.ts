@@ -1,4 +1,4 @@
-/** `npm run chaos`: makes members, links and brokers fail at random, and checks the groups (docs/benchmarks.md). */
+/** `npm run chaos`: makes members, links and brokers fail at random, and checks the groups (bench/README.md). */
 import { parseArgs } from 'node:util'
 import { origin } from '../bench/live/page'
 import { clusterOptions } from '../test/support/chaos/cluster'

@@ -23,7 +23,7 @@ const variants = {
   'readme-rethrow': example.replace('process.exit(1)', 'throw payload.error'),
   'readme-kafkajs-loop': example
     .replace(/^import .+ from 'kafkajs-sticky-assignor'/m, readmeDiff.importLine)
-    .replace('cooperativeStickyAssignor()', /\[(.+)\]/.exec(readmeDiff.optionLine)![1]!),
+    .replace('cooperativeStickyAssignor(', /\[(\w+\()/.exec(readmeDiff.optionLine)![1]!),
 }
 
 const programs: Program[] = []
@@ -34,12 +34,14 @@ beforeAll(async () => {
   mkdirSync(packages)
   symlinkSync(root, join(packages, 'kafkajs-sticky-assignor'))
   for (const name of ['kafkajs', 'pino', '@types']) symlinkSync(join(root, 'node_modules', name), join(packages, name))
-  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  writeFileSync(join(project, 'package.json'), '{}')
   for (const [name, code] of Object.entries(variants))
-    writeFileSync(join(project, `${name}.ts`), code.replace('localhost:9092', broker!).replaceAll('orders', name))
-  // This one is only compiled.
-  const pinoExample = readFileSync(join(root, 'examples/pino.js'), 'utf8')
-  writeFileSync(join(project, 'pino.ts'), pinoExample.replace(/^const (.*) = require\((.*)\)$/gm, 'import $1 from $2'))
+    writeFileSync(join(project, `${name}.mts`), code.replaceAll('orders', name))
+  // These two are only compiled.
+  const exampleOf = (name: string) => readFileSync(join(root, 'examples', name), 'utf8')
+  const withImports = exampleOf('pino.js').replace(/^const (.*) = require\((.*)\)$/gm, 'import $1 from $2')
+  writeFileSync(join(project, 'pino.mts'), withImports)
+  writeFileSync(join(project, 'partition-cache.mts'), exampleOf('partition-cache.mts'))
   for (const args of [['--init'], []])
     await run(join(root, 'node_modules/.bin/tsc'), args, { cwd: project }).catch(({ stdout }) => {
       throw new Error(stdout)
@@ -49,14 +51,14 @@ beforeAll(async () => {
 const startTraffic = async (TOPIC: string) => programs.push(await startExampleTraffic({ BROKERS: broker!, TOPIC }))
 
 function start(variant: keyof typeof variants, env: Record<string, string> = {}): Program {
-  programs.push(startProgram(join(project, `${variant}.js`), env))
+  programs.push(startProgram(join(project, `${variant}.mjs`), { BROKERS: broker!, ...env }))
   return programs.at(-1)!
 }
 
 const prints = ({ output }: Program, text: RegExp) =>
   until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain: () => output.join('\n') })
 const pod = (HOSTNAME: string) => ({ HOSTNAME, KUBERNETES_SERVICE_HOST: '127.0.0.1' })
-const record = /^\d+ \{"order":\d+\}$/
+const record = /"partition":\d+,"msg":"\{\\"order\\":\d+\}"/
 
 test('the example handles records, and at SIGTERM hands its partitions to the next version', async () => {
   await startTraffic('readme')
@@ -74,7 +76,9 @@ test('outside Kubernetes, Ctrl-C makes the example leave its group without waiti
   const program = start('readme-laptop', { KUBERNETES_SERVICE_HOST: '' })
   await prints(program, record)
   expect(await program.end('SIGINT')).toBe(0)
-  expect(program.output.filter(line => line.includes('hand-over'))).toEqual([])
+  expect(program.output.filter(line => line.includes('hand-over'))).toEqual([
+    expect.stringMatching(/"level":30.*"event":"hand-over-no-version"/),
+  ])
   expect((await sharedAdmin.describeGroups(['readme-laptop'])).groups[0]!.members).toEqual([])
 })
 
@@ -83,7 +87,7 @@ test("the example also runs with the README's plain assigner, in a Deployment's 
   const program = start('readme-kafkajs-loop', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(program, record)
   expect(await program.end('SIGTERM')).toBe(0)
-  expect(program.output.filter(line => /"WARN".*StickyAssignor|hand-over/.test(line))).toEqual([])
+  expect(program.output.filter(line => /"level":[45]0|hand-over/.test(line))).toEqual([])
 })
 
 test('the example exits with status 1 after a crash without a restart', async () => {

@@ -23,15 +23,12 @@ runMain(async args => {
   await ask(kafka, admin => createTopics(admin, { invoices: 12 }))
   // The files of examples/cache.js hold offsets of this broker's topic, so they must not outlive the broker.
   const STORE = temporaryDirectory('store')
-  if (port !== usualPort)
-    console.log(
-      `\nPort ${usualPort} is in use. In the README's example, replace localhost:${usualPort} with ${BROKERS}.`,
-    )
+  if (port !== usualPort) console.log(`\nPort ${usualPort} is in use. The README's example needs BROKERS=${BROKERS}.`)
   console.log(`
 Orders and payments are written, 12 partitions each. In other terminals:
 
   export BROKERS=${BROKERS} STORE=${STORE}
-  node examples/minimal.js
+  node --import=tsx examples/consumer.mts
 
 Ctrl-C ends it.`)
   await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])

@@ -45,7 +45,8 @@ export interface Assignor {
    *
    * After the call, a crashed consumer does not restart. If the consumer has never run, its first `run()` disconnects
    * instead of joining the group, unless you call `connect()` again before that `run()`. With a plain assigner, the
-   * call has neither effect.
+   * call has neither effect. So a consumer can still join until the process exits if you call `handOver()` before
+   * `connect()`, or retry the start in a loop.
    *
    * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */

@@ -6,7 +6,7 @@ import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { isPlainByDefault } from '../src/consumer/fallback'
 import { ReportedGroup } from '../src/loop/group/testing/reported-group'
-import { ownLoopOptions } from '../src/options'
+import { ownLoopOptions, partitionCallbacks } from '../src/options'
 import { memberOptions } from '../src/options/defaults'
 import type { Strategy } from '../src/planner/types'
 import { handOverLine } from '../src/report/log-lines'
@@ -28,7 +28,6 @@ function column(text: string, heading: string): string[] {
 }
 
 const api = read('docs/api.md')
-const reports = read('docs/reports.md')
 const monitoring = read('docs/monitoring.md')
 
 // A fake group produces the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves.
@@ -43,14 +42,20 @@ const metricNames = registry.getMetricsAsArray().map(({ name }) => name)
 
 const options = found(source('options/index.ts'), /^ {2}readonly (\w+)\?:/gm)
 
-test('every option has a section in docs/api.md that starts with its default, and nothing else has', () => {
+const optionRows = [
+  ...api
+    .split('## Options\n')[1]!
+    .split('\n##')[0]!
+    .matchAll(/^\| `(\w+)`( †)? \| (?:`(.+?)`)?/gm),
+]
+
+test('every option has a doc comment', () => {
   expect(options).toContain('keepKafkaJSLoop')
-  expect(found(api, /^### `(\w+)`\n+Default: /gm)).toEqual(options)
+  expect(found(source('options/index.ts'), /\*\/\n {2}readonly (\w+)\?:/g)).toEqual(options)
 })
 
-test('the table of options has every option, and it and the sections give the default values of the code', () => {
-  const rows = [...api.matchAll(/^\| \[`(\w+)`\]\(#\w+\) \| (?:`(.+?)`)?/gm)]
-  expect(rows.map(([, name]) => name).sort()).toEqual(options)
+test('the table of options has every option, with the default value of the code', () => {
+  expect(optionRows.map(([, name]) => name).sort()).toEqual(options)
 
   const stormLimits = source('report/storm-watch.ts').matchAll(/(\w+)(?:: \w+)? = ([\d_]+)(?=.*\} = limits)/g)
   const defaults: Record<string, unknown> = {
@@ -63,11 +68,8 @@ test('the table of options has every option, and it and the sections give the de
   }
   // These depend on the environment or on the group, so the page describes them in words.
   const described = ['version', 'stateDirectory', 'maxPollIntervalMs']
-  for (const [, name = '', value] of rows) {
-    if (described.includes(name)) continue
-    expect({ [name]: value ?? 'undefined' }).toEqual({ [name]: inspect(defaults[name]) })
-    if (value) expect(api).toContain(`### \`${name}\`\n\nDefault: \`${value}\``)
-  }
+  for (const [, name = '', , value] of optionRows)
+    if (!described.includes(name)) expect({ [name]: value ?? 'undefined' }).toEqual({ [name]: inspect(defaults[name]) })
 })
 
 test("the table of assignors says which of them keep kafkajs' loop", () => {
@@ -77,19 +79,19 @@ test("the table of assignors says which of them keep kafkajs' loop", () => {
     expect([strategy, loop]).toEqual([strategy, isPlainByDefault(strategy as Strategy) ? "kafkajs'" : "the package's"])
 })
 
-test("docs/api.md lists the options that need the package's loop", () => {
-  const [listed] = found(api, /These options need the package's loop: (.*?)\./gs)
-  expect(found(listed!, /`(\w+)`/g)).toEqual(ownLoopOptions.toSorted())
+test("the table of options marks those that need the package's loop", () => {
+  const marked = optionRows.flatMap(([, name, mark]) => (mark ? name : []))
+  expect(marked.sort()).toEqual([...ownLoopOptions, ...partitionCallbacks].sort())
 })
 
-test('every export is named in docs/api.md, docs/reports.md or docs/planner.md', () => {
+test('every export is named in docs/api.md', () => {
   const entries = ['index.ts', 'planner-entry.ts', 'metrics-entry.ts'].map(source).join('')
   const exported = [
     ...found(entries, /^export (?:type )?\{(.*?)\}/gms).flatMap(list => found(list, /(?:type )?(\w+)/g)),
     ...found(source('planner/types.ts'), /^export \w+ (\w+)/gm),
   ]
   expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'HandOverResult', 'plan', 'PlanMember']))
-  const named = found(api + reports + read('docs/planner.md'), /`(\w+)[`(]/g)
+  const named = found(api, /`(\w+)[`(]/g)
   expect(exported.filter(name => !named.includes(name))).toEqual([])
 })
 
@@ -103,18 +105,18 @@ test('the tables of docs/api.md have the error codes, the outcomes of handOver()
 
 const headings = ['On every member', 'On the leader: `finished`', 'On the leader: `plan`']
 
-test('every field of the report is in the tables of docs/reports.md, and every name of the tables is a field', () => {
+test('every field of the report is in the tables of docs/monitoring.md, and every name of the tables is a field', () => {
   const { phasesMs, ...report } = group.reports.at(-1)!
   const expected = [
     [...Object.keys(report), ...Object.keys(phasesMs).map(phase => `phasesMs.${phase}`)],
     Object.keys(report.finished!),
     Object.keys(report.plan!),
   ]
-  expect(headings.map(heading => column(reports, heading).sort())).toEqual(expected.map(names => names.sort()))
+  expect(headings.map(heading => column(monitoring, heading).sort())).toEqual(expected.map(names => names.sort()))
 })
 
 test('every field of the log lines is in the tables', () => {
-  const named = headings.flatMap(heading => column(reports, heading))
+  const named = headings.flatMap(heading => column(monitoring, heading))
   for (const { fields } of group.lines)
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
@@ -188,13 +190,16 @@ test("the README links to every user's page", () => {
   expect(usersPages.filter(page => !linked.includes(page))).toEqual([])
 })
 
-test('every page of docs/ that a comment, a script or a configuration names exists', () => {
+test('every page of docs/ that a message, a comment or a configuration names exists, with the heading named', () => {
   const named = projectFiles().flatMap(file =>
     // A path that follows a host name belongs to a URL.
-    found(read(file).replace(/https?:\S+/g, ''), /\b(docs\/[\w/-]+\.md)\b/g).map(page => ({ file, page })),
+    found(read(file).replace(/https?:\S+/g, ''), /\b(docs\/[\w/-]+\.md\b(?:#[\w-]+)?)/g).map(link => ({ file, link })),
   )
-  expect(named).toContainEqual({ file: 'src/assignors.ts', page: 'docs/monitoring.md' })
-  expect(named.filter(({ page }) => !pages.includes(page))).toEqual([])
+  expect(named).toContainEqual({ file: 'src/assignors.ts', link: 'docs/monitoring.md' })
+  expect(named).toContainEqual({ file: 'src/consumer/fallback.ts', link: 'docs/migrating.md#rolling-back' })
+  const exists = ([page = '', anchor]: string[]) =>
+    pages.includes(page) && (!anchor || anchorsOf(page).includes(anchor))
+  expect(named.filter(({ link }) => !exists(link.split('#')))).toEqual([])
 })
 
 /** The code blocks of all pages. `path` is the file that a line `<!-- source: PATH -->` above the block names. */
@@ -229,7 +234,7 @@ test('every code block that names its source is an excerpt of that file', () => 
 test("every block of JavaScript or TypeScript on the users' pages names its source", () => {
   const withoutSource = codeBlocks.filter(
     ({ page, path, language = '' }) =>
-      usersPages.includes(page) && /^([cm]?[jt]s|javascript|typescript)$/.test(language) && !path,
+      ['README.md', ...usersPages].includes(page) && /^([cm]?[jt]s|javascript|typescript)$/.test(language) && !path,
   )
   expect(withoutSource).toEqual([])
 })
@@ -240,18 +245,17 @@ test('every line that names a source stands directly above a code block', () => 
 })
 
 test('every source file that docs/maintainers/architecture.md names exists', () => {
-  const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).map(file => `/src/${file}`)
-  const named = found(read('docs/maintainers/architecture.md'), /([\w-][\w/-]*\.ts)\b/g)
+  const files = projectFiles().map(file => `/${file}`)
+  const named = found(read('docs/maintainers/architecture.md'), /([\w-][\w/.-]*\.ts)\b/g)
   expect(named).toContain('src/plain/assigner.ts')
-  expect(named.filter(name => !files.some(file => file.endsWith(`/${name}`)))).toEqual([])
+  const isNamed = (file: string, name: string) =>
+    file === `/${name}` || (file.startsWith('/src/') && file.endsWith(`/${name}`))
+  expect(named.filter(name => !files.some(file => isNamed(file, name)))).toEqual([])
 })
 
-test("examples/minimal.js is the README's example, with require() and BROKERS", () => {
+test("the README's example is the whole of examples/consumer.mts", () => {
   const { code } = codeBlocks.find(({ page, language }) => page === 'README.md' && language === 'ts')!
-  const expected = code
-    .replace(/^import (.+) from (.+)/gm, 'const $1 = require($2)')
-    .replace("['localhost:9092']", "(process.env.BROKERS ?? '127.0.0.1:9092').split(',')")
-  expect(read('examples/minimal.js').replace(/^\/\/.*\n/, '')).toBe(expected)
+  expect(code).toBe(read('examples/consumer.mts').replace(/^\/\/.*\n/, ''))
 })
 
 const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
@@ -269,7 +273,7 @@ test('the README shows the line that a rebalance logs, as text and as a record o
 
   const { message, fields } = lineOfThirdPod({ stableAt: now() })
   const { code } = codeBlocks.find(({ page, language }) => page === 'README.md' && language === 'json')!
-  const { level, time, msg, ...shown } = JSON.parse(code)
+  const { level, time, pid, hostname, msg, ...shown } = JSON.parse(code)
   const varying = { groupId: expect.any(String), generation: expect.any(Number), durationMs: expect.any(Number) }
   expect(shown).toEqual({ ...fields, ...varying, strategy: 'cooperative-sticky' })
   expect(withoutTimes(msg)).toBe(withoutTimes(message))

@@ -20,7 +20,7 @@ const withoutUnits = (text: string) => text.replaceAll('… s', '…')
 
 test('the table for a stalled partition has every reason of obstacles.ts, and no other', () => {
   const table = page.split('### One partition is stalled\n')[1]!.split('\n#')[0]!
-  const listed = [...table.matchAll(/^\| `(.+?)` \|/gm)].map(([, reason]) => reason)
+  const listed = (table.match(/^\| `.+?` \|/gm) ?? []).flatMap(cell => cell.slice(3, -3).split('`, `'))
   expect(listed.sort()).toEqual(phrasesOf('src/loop/records/handling/obstacles.ts').sort())
 })
 

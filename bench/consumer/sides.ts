@@ -1,4 +1,4 @@
-/** What `npm run bench:consumer -- --other-clients` compares. docs/benchmarks.md gives the reasons for the settings. */
+/** What `npm run bench:consumer -- --other-clients` compares. bench/README.md gives the reasons for the settings. */
 import type { ConsumerConfig, ConsumerRunConfig } from 'kafkajs'
 import { installConfluent, installKafkaTs, installPlatformatic } from '../../test/support/other-clients'
 import type { Contender } from '../live/measured'

@@ -1,4 +1,4 @@
-/** What `npm run bench:deploy` compares. docs/benchmarks.md gives the reasons for the settings of Confluent's client. */
+/** What `npm run bench:deploy` compares. bench/README.md gives the reasons for the settings of Confluent's client. */
 import type { MemberConfig } from '../../test/support/member/protocol'
 import { kafkajsMember } from '../../test/support/member-process'
 import { confluentMember, installNode } from '../../test/support/other-clients'

@@ -65,7 +65,7 @@ function forgetOffsets({ partitions }) {
 }
 
 const assignor = cooperativeStickyAssignor({
-  // Rebalance listeners must only observe: see the package's docs/api.md#servicekeepsuncommittedrecords.
+  // Rebalance listeners must only observe: see the package's docs/guarantees.md#rebalance-listeners.
   serviceKeepsUncommittedRecords: true,
   onPartitionsRevoked: event => flush().finally(() => forgetOffsets(event)),
   onPartitionsLost: forgetOffsets,

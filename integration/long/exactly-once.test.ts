@@ -39,7 +39,7 @@ test('no invoice is lost if a leader moves to a broker that leads another partit
   await service.expectOneInvoiceForEachOrder()
 })
 
-// This test also prints the figures of docs/benchmarks.md.
+// This test also prints what the recipe costs: see bench/README.md.
 test.each([1, 100])('one process invoices each order of %i partitions once', async orderPartitions => {
   service = await startInvoicing(kafka, `of${orderPartitions}`, { orderPartitions })
   await service.order()

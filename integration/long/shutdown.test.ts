@@ -93,7 +93,8 @@ test.each(['tracing.js', 'signal-listeners.js', 'terminus/server.js'])(`%s: ${ex
 test(`Fastify: ${exitsAtCrash}`, () => expectFailureAtCrash(starterOf(fastifyCommand())))
 
 test.each([
-  'minimal.js',
+  'consumer.mts',
+  'partition-cache.mts',
   'join.js',
   'transactions.js',
   'pino.js',

@@ -7,6 +7,7 @@ import { compile } from '../../test/support/compile'
 import { freePort } from '../../test/support/kafka/ports'
 import {
   installExample,
+  type LogRecord,
   type Program,
   parseRecord,
   startExampleTraffic,
@@ -67,6 +68,32 @@ test('several-consumers.js: both consumers hand their partitions over, and neith
   for (const { groupId } of groups) await prints(next, RegExp(`took over 12 partitions.*${groupId}`))
 })
 
+test('partition-cache.mts: the counts of both topics stay exact through an added member, a kill and a stop', async () => {
+  const env = { STORE: temporaryDirectory('partition-cache') }
+  const countsOf = ({ output }: Program) => output.map(parseRecord).filter(line => line?.msg === 'counted')
+  /** Waits until `members` are the group, and have counted a new record in each partition of both topics. */
+  async function count(...members: Program[]): Promise<void> {
+    await settled('accounts', members.length, ['orders', 'payments'])
+    const before = members.map(member => countsOf(member).length)
+    const lines = () => members.flatMap((member, i) => countsOf(member).slice(before[i]))
+    const partitions = () => new Set(lines().map(line => `${line!.topic}-${line!.partition}`))
+    await until('that each partition has a new record', () => partitions().size === 24, { explain })
+  }
+  const first = start('partition-cache.mts', env)
+  await count(first)
+  const second = start('partition-cache.mts', env)
+  await count(first, second)
+  await first.end('SIGKILL')
+  const restarted = start('partition-cache.mts', env)
+  await prints(restarted, /member-died/)
+  await count(restarted, second)
+  expect(await second.end('SIGTERM')).toBe(0)
+  await count(restarted)
+  // The ten customers of a partition take turns, so a record's offset tells how many its customer has had.
+  const isExact = (line: LogRecord) => line[line.topic as string] === Math.floor(Number(line.offset) / 10) + 1
+  expect(consumers.flatMap(countsOf).filter(line => !isExact(line!))).toEqual([])
+})
+
 test('join.js: every order meets its payment through an added member, a kill and a deploy', async () => {
   const paidIn = ({ output }: Program) => output.flatMap(line => /^order (\d+) is paid/.exec(line)?.[1] ?? [])
   const paid = () => new Set(consumers.flatMap(paidIn).map(Number))
@@ -92,10 +119,10 @@ test('join.js: every order meets its payment through an added member, a kill and
   await producers.pop()!.end('SIGKILL')
 })
 
-test('minimal.js: two processes share the topic, and leave on SIGINT', async () => {
-  const both = [start('minimal.js'), start('minimal.js')]
+test('consumer.mts: two processes share the topic, and leave on SIGINT', async () => {
+  const both = [start('consumer.mts'), start('consumer.mts')]
   await settled('orders', 2)
-  for (const program of both) await prints(program, /^\d+ \{"order":\d+\}/)
+  for (const program of both) await prints(program, /"partition":\d+,"msg":"\{\\"order\\":\d+\}"/)
   expect(await Promise.all(both.map(program => program.end('SIGINT')))).toEqual([0, 0])
   const { groups } = await sharedAdmin.describeGroups(['orders'])
   expect(groups[0]!.state).toBe('Empty')
@@ -129,7 +156,8 @@ test.each([
 
 test.each([
   'exit-on-stall.js',
-  'minimal.js',
+  'consumer.mts',
+  'partition-cache.mts',
   'plain-assigner.js',
   'pino.js',
   'metrics.js',

@@ -1,4 +1,4 @@
-/** A service with a group for each topic, and the merge of its groups. docs/troubleshooting.md quotes this file. */
+/** A service with a group for each topic, and the merge of its groups. docs/recipes.md quotes this file. */
 import { afterEach, expect, test } from '@jest/globals'
 import type { Consumer, ConsumerConfig, ConsumerRunConfig, EachMessagePayload } from 'kafkajs'
 import { type Assignor, cooperativeStickyAssignor, stickyAssignor } from '../../src'

@@ -1,4 +1,4 @@
-/** Follows "Recreate a topic" and "Rewind a group" of docs/recipes.md, with both assignors of the README. */
+/** Follows docs/recipes.md#rewind-a-group, also for a recreated topic, with both assignors of the README. */
 import { randomUUID } from 'node:crypto'
 import { afterEach, describe, expect, test } from '@jest/globals'
 import { type Assignor, cooperativeStickyAssignor, stickyAssignor } from '../../src'

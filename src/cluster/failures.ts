@@ -1,7 +1,7 @@
 import { now } from '../support/timing'
 
 /**
- * The kind of a failure decides whether and how a failed request is retried (see docs/operations.md):
+ * The kind of a failure decides whether and how a failed request is retried:
  * - `retriable`, a temporary error in a response or in this process: retried without a limit, on the same socket;
  * - `unreachable`, a connection error or timeout: retried without a limit, on a new socket;
  * - `denied`, an authentication or authorization error: retried for `deniedMs`, on a new socket;

@@ -39,7 +39,7 @@ test.each<[cause: string, field: string, list: List]>([
   const error = { code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(`${cause} needs`) }
   expect(() => consumerWith(list({}))).toThrow(expect.objectContaining(error))
   expect(() => consumerWith(list({}))).toThrow(
-    /but stickyAssignor\(\).*keepKafkaJSLoop: false to replace.*#checklist .*true to keep/,
+    /but stickyAssignor\(\).*keepKafkaJSLoop: false to replace.*#adding-cooperativestickyassignor .*true to keep/,
   )
   for (const keepKafkaJSLoop of [true, false]) expect(() => consumerWith(list({ keepKafkaJSLoop }))).not.toThrow()
 })

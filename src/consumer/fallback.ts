@@ -58,7 +58,7 @@ export function refuseOwnLoop(first: Strategy, strategy: Strategy, options: Assi
       field,
       `partitionAssigners: ${cause} needs this package's consume loop, but ${factories[first]}, the first assignor, keeps kafkajs' loop by default. ${advice}`,
     )
-  const checklist = "docs/migrating.md#checklist in this package's repository"
+  const checklist = "docs/migrating.md#adding-cooperativestickyassignor in this package's repository"
   const chooseLoop = (effect: string) =>
     `the first assignor keepKafkaJSLoop: false to replace kafkajs' loop (see ${checklist}), or keepKafkaJSLoop: true to keep that loop. With true, ${effect}`
   const isSet = (name: keyof AssignorOptions) => options[name] !== undefined

@@ -59,7 +59,8 @@ export interface AssignorOptions {
   readonly logger?: Logger | undefined
   /**
    * Called on every member with a report, after each rebalance. A cooperative group takes two rebalances to move a
-   * partition between running members, so expect two calls then. A returned promise is not awaited.
+   * partition between running members, so expect two calls then. A returned promise is not awaited. If the callback
+   * throws, or has not finished after 30 s, the consumer logs `callback-failed`.
    */
   readonly onRebalance?: ((report: RebalanceReport) => unknown) | undefined
   /**
@@ -78,18 +79,31 @@ export interface AssignorOptions {
    * If the callback throws, it is retried like a message handler, with the consumer's `retry` settings. The consumer
    * emits CRASH when the retries are used up. The first retry gets one partition, and each successful call doubles the
    * number of partitions in the next. A running call counts as a handler that makes no progress (see
-   * `maxPollIntervalMs`).
+   * `maxPollIntervalMs`). Partitions that `coPartitioned` keeps together are retried together.
+   *
+   * kafkajs never retries a `TypeError`, `RangeError`, `ReferenceError` or `SyntaxError`, or an error with
+   * `retriable: false`. After such an error, the consumer crashes and does not restart.
+   *
+   * A partition can move away while a slow call still runs. A later `seek()` in it is ignored, and logs `seek-ignored`.
+   * A late `commitOffsets()` can overwrite a newer offset, so prefer `seek()`.
    */
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /**
    * Called instead of `onPartitionsRevoked` when the consumer has lost its membership of the group. Other members may
    * already own the partitions, so it is too late to commit. The call waits for the running handlers of these
-   * partitions, but only up to the time limit of a callback (see `PartitionsCallback`).
+   * partitions, but only up to the time limit of a callback (see `PartitionsCallback`). No new handler call starts
+   * until it has ended or timed out.
+   *
+   * A consumer loses its membership if the group removes it, if a handler exceeds `maxPollIntervalMs`, or if you stop
+   * it after it has been out of contact for `sessionTimeout`.
    */
   readonly onPartitionsLost?: PartitionsCallback | undefined
   /**
    * This consumer's rack, like Java's `client.rack` (KIP-881). The assignor prefers to give the consumer partitions
-   * that have a replica in this rack.
+   * that have a replica in this rack, as far as balance and `evenTopics` allow.
+   *
+   * To fetch from that replica, also pass `rackId` to `kafka.consumer()`. Do not do that on kafkajs' loop: as with stock
+   * kafkajs, a rolling restart of the brokers can then leave partitions unread until `metadataMaxAge`.
    */
   readonly rackId?: string | undefined
   /** Records metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or your own object. */
@@ -105,35 +119,42 @@ export interface AssignorOptions {
   /**
    * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A
    * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns. The
-   * limit also applies to a whole call of `onPartitionsAssigned`, with all its partitions.
+   * limit also applies to a whole call of `onPartitionsAssigned`, with all its partitions. If that call takes longer,
+   * each member leaves before it has loaded them, and they are never read. After `stop()` or `disconnect()`,
+   * `sessionTimeout` is a limit too.
    *
    * Default: no limit. `status()` then turns unhealthy after 5 minutes without progress, or after `sessionTimeout` if
-   * that is longer. From then on, the member leaves only where stock kafkajs would lose its membership too, for example
-   * if the group rebalances while the handler hangs.
+   * that is longer. From then on, the member leaves only where stock kafkajs would lose its membership too: if the group
+   * rebalances while the handler hangs, or if records from every broker wait for hanging handlers.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**
    * How long a cooperative member waits, in ms, for the running handlers of the partitions that it has to revoke. If
    * all handlers return in time, the partitions move together in one rebalance. Otherwise the partitions whose handlers
-   * have returned move first, and the others move in a later rebalance. Default: 500.
+   * have returned move first, and the others move in a later rebalance. No handler is interrupted. A second wait of
+   * this length covers the commits and `onPartitionsRevoked`. With slow handlers, a higher value gives fewer rebalances,
+   * but the partitions that are ready pause for longer. Default: 500.
    */
   readonly drainTimeoutMs?: number | undefined
   /**
    * With true, the consumer emits REBALANCING and GROUP_JOIN without waiting for running handlers, and does not deliver
    * the uncommitted records of the partitions that it keeps a second time. All listeners of these two events must then
-   * only observe, or records can be lost: see docs/api.md#servicekeepsuncommittedrecords. Default: false.
+   * only observe, as for logs, metrics or readiness, and change nothing that a handler reads. Otherwise records can be
+   * lost: see docs/guarantees.md#rebalance-listeners. Default: false.
    */
   readonly serviceKeepsUncommittedRecords?: boolean | undefined
   /**
    * `group.instance.id` for static membership (KIP-345). The id must be unique in the group, and the same after a
    * restart. A member that restarts within `sessionTimeout` gets its partitions back without a rebalance. If the option
-   * is a function, it is called for the id each time the consumer starts.
+   * is a function, it is called for the id each time the consumer starts. If two processes have the same id, the older
+   * one crashes at its next heartbeat.
    */
   readonly groupInstanceId?: string | (() => string | undefined) | undefined
   /**
    * Whether `stop()` and `disconnect()` make the member `leave` the group, or `remain` in it until its session times
    * out (KIP-1092). By default only a member with a `groupInstanceId` remains. During a rebalance, every member leaves,
-   * except one with a `groupInstanceId` that is still waiting to join for the first time.
+   * except one with a `groupInstanceId` that is still waiting to join for the first time. That one stays until its
+   * session times out or its id returns, and the rebalance can last as long.
    */
   readonly onStop?: 'default' | 'leave' | 'remain' | undefined
   /**
@@ -141,6 +162,13 @@ export interface AssignorOptions {
    * crashed member from the group, so that its partitions need not wait for `sessionTimeout`. The directory must
    * outlive a restart. `false` turns this off. Default: /dev/shm in Kubernetes, /tmp on macOS, `false` on Windows, and
    * elsewhere `os.tmpdir()`.
+   *
+   * The consumer logs `state-directory-unusable`, and consumes without a state file, unless:
+   * - the directory is writable, and its resolved path has at most about 55 bytes, because it also holds a Unix socket;
+   * - it and all its parents belong to your application's user or to root;
+   * - each of them that other users may write to has the sticky bit, as /tmp has. An `emptyDir` on disk lacks it.
+   *
+   * On Linux, the process also has to be able to read /proc. Deno needs `--allow-all`.
    */
   readonly stateDirectory?: string | false | undefined
   /**
@@ -163,6 +191,12 @@ export interface AssignorOptions {
    * a new member waits for that member to stop and takes over its partitions, instead of taking some from every member.
    * A member without a version waits neither when it starts nor when it stops. Default: in a pod of a Kubernetes
    * Deployment, the name of its ReplicaSet; elsewhere none.
+   *
+   * Use up to 255 characters that change with each rollout, such as a build number. A commit hash does not change when
+   * you restart or only change settings. Leave the option unset if the old process stops before the new one starts.
+   *
+   * The default comes from the pod's host name. So a pod with `hostNetwork` or `hostname` needs the variable `HOSTNAME`
+   * from the `fieldRef` `metadata.name`, and a Deployment whose name has over 51 characters needs this option.
    */
   readonly version?: string | undefined
   /**
@@ -170,12 +204,23 @@ export interface AssignorOptions {
    * and these partitions are assigned and revoked together, like a task in Kafka Streams. The consumer must subscribe
    * to all topics of a list, or to none. Only for the two sticky assignors: `rangeAssignor` keeps such topics together
    * anyway. Default: none.
+   *
+   * - A topic may be in only one list. You can add or change lists in a rolling deploy.
+   * - If the topics have 6 and 8 partitions, only partitions 0 to 5 are kept together.
+   * - If a deploy adds a topic to a list that the old pods do not read, the first new pod gets all partitions of the
+   *   list until more new pods join.
+   * - A leader that runs stock kafkajs or another client ignores the lists. If it separates partitions that belong
+   *   together, `status().healthy` turns false on their members.
    */
   readonly coPartitioned?: readonly (readonly string[])[] | undefined
   /**
    * Spreads each topic evenly, if all members have the same subscription: no member gets two partitions more of a topic
    * than another member, as with round robin. `false` balances only the members' totals, like Kafka's sticky assignor.
    * The group uses the value of whichever member is its leader. Only for the two sticky assignors. Default: true.
+   *
+   * With `false`, fewer partitions may move and more match their `rackId`, but one member can keep most of a busy topic.
+   * Set it if static members share the group with other clients. Such a leader may spread a topic unevenly, and with
+   * `true` a static member's restart then causes a rebalance.
    */
   readonly evenTopics?: boolean | undefined
   /**

@@ -123,6 +123,8 @@ describe('the types of every entry point compile, and fit the README', () => {
     mkdirSync(project)
     writeFileSync(join(project, 'package.json'), JSON.stringify({ type }))
     writeFileSync(join(project, 'use.ts'), entries.map((entry, i) => `export * as all${i} from '${entry}'\n`).join(''))
+    mkdirSync(join(project, 'node_modules'))
+    symlinkSync(join(packages, 'pino'), join(project, 'node_modules/pino'))
     writeFileSync(join(project, 'readme.ts'), codeBlocks('README.md', 'ts')[0]!)
     const compilerOptions = { ...common, types: [], ...options }
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
@@ -136,7 +138,7 @@ describe('the types of every entry point compile, and fit the README', () => {
   // Node10 resolution ignores "exports" in package.json, so it finds the types through "typesVersions". It is tested
   // because it is the default for CommonJS before TypeScript 6, and common in NestJS projects.
   test('in CommonJS with Node10 resolution', () => {
-    const project = createProject('commonjs', { module: 'CommonJS', moduleResolution: 'Node10' })
+    const project = createProject('commonjs', { module: 'CommonJS', moduleResolution: 'Node10', esModuleInterop: true })
     // TypeScript 7 has no Node10 resolution any more, but attw brings TypeScript 5 along. Its command would spend most
     // of its time on checking Node's own types, so only the files of the project and its packages are checked.
     const errors = node(`

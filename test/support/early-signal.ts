@@ -7,7 +7,8 @@ import { createRequire } from 'node:module'
 import { Socket } from 'node:net'
 
 // An example with packages of its own has another copy of kafkajs.
-const load = createRequire(process.argv[1]!)
+// The thread of a loader such as tsx also runs this file, and has no arguments.
+const load = createRequire(process.argv[1] ?? __filename)
 const apiKeys = { Metadata: 3, JoinGroup: 11, ApiVersions: 18 }
 let signalled: Promise<unknown> | undefined
 

@@ -7,7 +7,8 @@ export function patchConsumers(
   changes: (options: ConsumerRunConfig) => ConsumerRunConfig,
 ): void {
   // An example with packages of its own has another copy of kafkajs.
-  const { Kafka }: typeof import('kafkajs') = createRequire(process.argv[1]!)('kafkajs')
+  // The thread of a loader such as tsx also runs this file, and has no arguments.
+  const { Kafka }: typeof import('kafkajs') = createRequire(process.argv[1] ?? __filename)('kafkajs')
   const create = Kafka.prototype.consumer
   Kafka.prototype.consumer = function (config) {
     const consumer = create.call(this, { ...config, groupId: groupId() })

@@ -21,7 +21,8 @@ export function startProgram(
   onLog?: (record: LogRecord) => void,
 ) {
   const [file, ...args] = [command].flat()
-  const program = spawnWatched(process.execPath, [resolve(root, 'examples', file!), ...args], { env })
+  const loader = file!.endsWith('.mts') ? ['--import', join(root, 'node_modules/tsx/dist/loader.mjs')] : []
+  const program = spawnWatched(process.execPath, [...loader, resolve(root, 'examples', file!), ...args], { env })
   const output: string[] = []
   for (const input of [program.child.stdout!, program.child.stderr!])
     createInterface({ input }).on('line', line => {

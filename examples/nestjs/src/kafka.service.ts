@@ -15,7 +15,7 @@ export class KafkaService {
   constructor(config: ConfigService) {
     this.assignor = cooperativeStickyAssignor({
       // Rebalance listeners and subscribers of server.status must only observe rebalances. See the package's
-      // docs/api.md#servicekeepsuncommittedrecords.
+      // docs/guarantees.md#rebalance-listeners.
       serviceKeepsUncommittedRecords: true,
       // The id of this deploy. Leave it unset in a Kubernetes Deployment, and in development.
       version: config.get<string>('DEPLOY_ID'),

@@ -18,7 +18,7 @@ async function bootstrap() {
       client: { clientId: hostname(), brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') },
       consumer: {
         groupId: 'orders',
-        // Rebalance listeners must only observe: see the package's docs/api.md#servicekeepsuncommittedrecords.
+        // Rebalance listeners must only observe: see the package's docs/guarantees.md#rebalance-listeners.
         partitionAssigners: [cooperativeStickyAssignor({ serviceKeepsUncommittedRecords: true })],
       },
       subscribe: { fromBeginning: true },

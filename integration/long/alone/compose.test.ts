@@ -1,4 +1,4 @@
-/** Pastes the walkthrough of examples/README.md into a shell, all at once, and reads what the shell prints. */
+/** Pastes the walkthrough of examples/orders/README.md into a shell, all at once, and reads what the shell prints. */
 import { expect, test } from '@jest/globals'
 import { freePort } from '../../../test/support/kafka/ports'
 import { codeBlocks } from '../../../test/support/pages'
@@ -7,7 +7,7 @@ import { findingOf } from '../../../test/support/tools'
 import { removeOnExit, spawnWatched } from '../../../test/support/watchdog'
 
 const compose = findingOf('Compose').location
-const page = 'examples/README.md'
+const page = 'examples/orders/README.md'
 const image = 'localhost/kafkajs-sticky-assignor-orders'
 
 /** Runs `commands` until one fails, and returns the output of all. Throws with that output if one fails or hangs. */

@@ -23,7 +23,7 @@ test.each(presets)('shows every step of preset $key', async preset => {
 })
 
 // The README's table has measured figures for 72 partitions. A picture of another group cannot contradict them.
-test('takes the picture of the README', async () => {
+test('takes the picture of docs/cli.md', async () => {
   await open('#preset=one-crashes')
   await page.setViewportSize({ width: 1280, height: 720 })
   const boards = await page.locator('.boards').boundingBox()

@@ -49,7 +49,9 @@ export async function launch(world: World, name: string, code: string): Promise<
     (service = sim.service({ assignor }, ['REBALANCING', 'GROUP_JOIN'])).assignor
   const append = (path: string, text: string) => files.set(path, (files.get(path) ?? '') + text)
   const database = { createTables() {}, close() {} }
+  const log = (fields: object, msg: string) => output.add(JSON.stringify({ ...fields, msg }))
   const modules: Record<string, unknown> = {
+    pino: Object.assign(() => ({ info: log, warn: log, error: log }), { destination() {} }),
     kafkajs: {
       Kafka: class {
         consumer = consumer

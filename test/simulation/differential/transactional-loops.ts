@@ -75,7 +75,7 @@ function isCorrect(loop: Drawn): boolean {
 }
 
 /**
- * Whether an interruption repeats one record, as in stock kafkajs and as docs/edge-cases.md says: `autoCommit` writes
+ * Whether an interruption repeats one record, as in stock kafkajs and as docs/guarantees.md says: `autoCommit` writes
  * the last resolved offset over the offset of the transaction that has just committed.
  */
 const overwritesItsCommit = (loop: Drawn) =>

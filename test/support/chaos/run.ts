@@ -1,5 +1,5 @@
 /**
- * A chaos run injects random faults while consumer groups read (docs/benchmarks.md). It runs in "rounds" of one minute
+ * A chaos run injects random faults while consumer groups read (bench/README.md). It runs in "rounds" of one minute
  * each, which have nothing to do with rebalance rounds. After each round the faults pause until the groups have
  * recovered by themselves. Otherwise a later fault could restart a stuck member and hide the bug.
  */

@@ -1,4 +1,4 @@
-// Only partition 0 of each topic is busy, as docs/differences.md describes it under "Busy partitions with low numbers".
+// Only partition 0 of each topic is busy, as in docs/assignment.md#what-no-sticky-assignor-does.
 import { partitionsOf } from '../../kafka/protocol'
 import { range, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'

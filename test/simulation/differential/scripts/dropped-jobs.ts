@@ -1,4 +1,4 @@
-// The rule of docs/api.md for `serviceKeepsUncommittedRecords`. These services discard no buffer and never seek: they
+// The rule of docs/guarantees.md for `serviceKeepsUncommittedRecords`. These services discard no buffer and never seek: they
 // only count rebalances, and a handler drops its job if the count has changed meanwhile.
 import type { PartitionsEvent } from '../../../../src'
 import type { Service } from '../../driver/service'

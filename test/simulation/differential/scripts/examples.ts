@@ -1,13 +1,14 @@
 // Runs the text of the README's and examples/' services. A call that they await fails once or is slow once, at each
 // place and in each process, while partitions move away and come back. No record may be lost.
+import { transformSync } from 'esbuild'
 import { launch, read, storedLines, type World } from '../example-process'
 import { fail, range, sleep, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
-/** The code block of a page that contains `text`. */
-const block = (page: string, text: string) =>
-  [...read(page).matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code]) => code!).find(code => code.includes(text))!
+/** An example in TypeScript and ESM, as the CommonJS that `launch` runs. */
+const compiled = (file: string) =>
+  transformSync(read(file), { loader: 'ts', format: 'cjs' }).code.replace(/^main\(\);$/m, 'main()')
 
 interface Example {
   code(): string
@@ -26,9 +27,15 @@ const ownOffsets: Example = {
 
 const examples: Record<string, Example> = {
   'the README': {
-    code: () => block('README.md', 'main()').replace(/^import (.+) from (.+)/gm, 'const $1 = require($2)'),
+    code: () => compiled('examples/consumer.mts'),
     awaits: ['connect', 'subscribe', 'run'],
-    prints: /^\d {"order":"\d-(?<offset>\d+)"}$/,
+    prints: /^{"partition":\d,"msg":"{\\"order\\":\\"\d-(?<offset>\d+)/,
+  },
+  'partition-cache.mts': {
+    code: () => compiled('examples/partition-cache.mts'),
+    awaits: ['readFile', 'appendFile'],
+    prints: /^{"partition":\d,"topic":"orders","offset":(?<offset>\d+),.*"orders":(?<count>\d+)/,
+    topics: ['payments'],
   },
   'own-offsets.js': ownOffsets,
   // The commits to Kafka would hide a seek that is missed.

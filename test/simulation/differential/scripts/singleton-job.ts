@@ -1,4 +1,4 @@
-// A job that only the owner of partition 0 runs, as docs/differences.md describes it under "A partition is not a lock".
+// A job that only the owner of partition 0 runs, against the advice of docs/guarantees.md to use a real lock.
 import type { PartitionsEvent } from '../../../../src'
 import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { type Expected, fail, range, sleep, topic } from '../helpers'
