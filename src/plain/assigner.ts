@@ -131,6 +131,7 @@ export class PlainAssigner {
       afterLoss: member.loss !== null,
       callbackMs: { revoke: 0, assign: 0 },
     })
+    if (!member.lastRound && !member.hasCrashed) this.starts.beginAnew()
     member.synced(round, joined.sessionMs)
     this.starts.synced(round, assignment.subscription.topics, joined.coordinator)
     assignment.reporter.rebalanced(round)

@@ -25,6 +25,8 @@ export class PlainMember {
   lastRound: Round | null = null
   /** Why the membership was lost since the last round; null if it was not. */
   loss: string | null = null
+  /** True from a crash until the next round. */
+  hasCrashed = false
   private state: MemberState = 'stopped'
   /** When the member entered its `state`, by `now()`; 0 before it has started. */
   private since = 0
@@ -75,6 +77,7 @@ export class PlainMember {
 
   synced(round: Round, sessionMs: number): void {
     if (!this.lastRound) this.failure = this.handOverResult = null
+    this.hasCrashed = false
     this.lastRound = round
     this.session = new Session(round.generation, sessionMs)
     this.loss = null
@@ -128,7 +131,9 @@ export class PlainMember {
   private crashed({ error, restart }: CrashEvent): void {
     // kafkajs emits CRASH only after `restartOnFailure` has returned. By then the service may have run the consumer
     // again. If the member has joined since, the crash is over.
-    if (!this.lastRound && needsAttention(error, restart)) this.failure = describeError(error)
+    if (this.lastRound) return
+    this.hasCrashed = true
+    if (needsAttention(error, restart)) this.failure = describeError(error)
   }
 
   private end(): void {

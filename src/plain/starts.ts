@@ -21,6 +21,11 @@ export class Starts {
 
   constructor(private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'wasAdded'>) {}
 
+  /** For a `run()` of the service, which may have reset or deleted the group's offsets since its `stop()`. */
+  beginAnew(): void {
+    this.firstSizes.clear()
+  }
+
   synced({ before, assigned, afterLoss }: Round, topics: readonly string[], coordinator: Broker): void {
     const [had, has] = [new Set(namesOf(afterLoss ? [] : before)), new Set(namesOf(assigned))]
     for (const name of this.positions.keys()) if (!had.has(name) || !has.has(name)) this.positions.delete(name)

@@ -1,5 +1,5 @@
 // Where the bare stickyAssignor() starts a partition without a commit, with kafkajs' default `fromBeginning: false`.
-import { at, range, sleep, sum, topic } from '../helpers'
+import { at, fail, range, sleep, sum, topic } from '../helpers'
 import { moveOneByOne } from '../maintenance'
 import type { Script, Scripts } from '../script'
 import type { Setup, Testbed } from '../testbed'
@@ -49,6 +49,33 @@ const growsBeforeTheStart: Script = async testbed => {
   sim.expect({ offsets: [5, 5, 5, 5] })
 }
 
+/** The service stops its consumer, the topic grows, and the group's offsets are deleted before the next run(). */
+const growsBetweenRuns: Script = async testbed => {
+  const why = 'the group starts anew at the end of the log'
+  const sim = testbed({ ...cluster, partitions: 2, breaks: { lost: why, skipped: why } })
+  const pod = await sim.start({}, bare)
+  await sleep(10_000).then(() => pod.consumer.stop())
+  sim.createTopic(topic, 4)
+  sim.fill(5)
+  sim.group.offsets.deleteTopic(topic)
+  await sleep(10_000).then(() => pod.run())
+  await sleep(60_000).then(() => sim.fill(1))
+  await sleep(10_000)
+  sim.expect({ offsets: [5, 5, 5, 5] })
+}
+
+/** The topic grows while the handler fails, so that kafkajs restarts the consumer before it notices. */
+const growsBeforeACrash: Script = async testbed => {
+  const sim = testbed({ ...cluster, brokers: 1, stockFails: true })
+  sim.commit(0, 0)
+  await sim.start({ eachMessage: () => sim.crashes > 0 || fail('the database is away') }, bare)
+  await sleep(1000)
+  sim.createTopic(topic, 2)
+  sim.fill(5)
+  await sleep(90_000)
+  sim.expect({ crashes: 1, unhandled: 0 })
+}
+
 /** In an added partition, the service seeks to the end, or retention deletes the records at its commit. */
 const leavesAlone =
   (cause: 'seek' | 'reset'): Script =>
@@ -95,6 +122,8 @@ export default {
   'plain starts: so do three pods': growsUnderLoad(3),
   'plain starts: so do ten pods': growsUnderLoad(10),
   "plain starts: a partition that was added before the group's start starts at its end": growsBeforeTheStart,
+  'plain starts: so does one that was added between stop() and run()': growsBetweenRuns,
+  'plain starts: an added partition is read from its beginning after a crash too': growsBeforeACrash,
   'plain starts: a seek to the end of an added partition leads there': leavesAlone('seek'),
   'plain starts: an added partition that falls behind its retention is reset as with stock': leavesAlone('reset'),
   'plain starts: no record is skipped when partitions without a commit move': quietPartitionsMove,
