@@ -213,7 +213,7 @@ export class Cluster extends KnownTopics {
           this.refreshesInARow = isSameFailure ? this.refreshesInARow + 1 : 1
           this.refreshedAt = now()
           this.backoff.succeeded()
-          this.update(response, topics.length === subscribed.length)
+          this.update(response, { hasAllTopics: topics.length === subscribed.length })
           return backoffMs(this.refreshesInARow)
         },
         // An authentication or authorization error of a Metadata request is retried without a limit. Such errors end
@@ -238,12 +238,12 @@ export class Cluster extends KnownTopics {
     })
   }
 
-  update({ brokers, topicMetadata }: MetadataResponse, hasAllTopics = true): void {
+  update({ brokers, topicMetadata }: MetadataResponse, { hasAllTopics = true, mayBeOld = false } = {}): void {
     if (hasAllTopics) this.updatedAt = now()
     // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
     if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
     this.closeUnlisted()
-    this.updateTopics(topicMetadata)
+    this.updateTopics(topicMetadata, mayBeOld)
     this.listener?.refreshed()
   }
 

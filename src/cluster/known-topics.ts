@@ -28,12 +28,16 @@ export class KnownTopics {
   }
 
   /** A topic's partition count before partitions were added, or its current count once those are no longer new. */
-  private oldSize(topic: string): number | undefined {
+  oldSize(topic: string): number | undefined {
     const growth = this.growth.get(topic)
     return growth && (now() - growth.at > newForMs + 2 * this.maxAgeMs ? growth.size : growth.before)
   }
 
-  updateTopics(topicMetadata: MetadataResponse['topicMetadata']): void {
+  /**
+   * @param mayBeOld true for metadata that may be from before the group's start. They do not set a topic's first size,
+   * because a partition that they lack may have records that are older than the group.
+   */
+  updateTopics(topicMetadata: MetadataResponse['topicMetadata'], mayBeOld = false): void {
     for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {
       // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so
       // that the next Fetch is still sent and fails with the authorization error, which the user then sees.
@@ -43,6 +47,7 @@ export class KnownTopics {
       const byId = new Array<PartitionMetadata>(size)
       for (const partition of partitionMetadata) byId[partition.partitionId] = partition
       this.topics.set(topic, byId)
+      if (mayBeOld && !this.growth.has(topic)) continue
       // A topic that has shrunk was deleted and created again, so its former size says nothing about what is new.
       if (size > 0 && size < (this.oldSize(topic) ?? 0)) this.growth.delete(topic)
       if (size > (this.growth.get(topic)?.size ?? 0))

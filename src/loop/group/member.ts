@@ -278,6 +278,8 @@ export class Member {
       return rounds.joinAndSync()
     })
     this.backoff.joined()
+    // kafkajs' metadata lack the leader epochs, and do not show which partitions exist at the group's start.
+    if (!membership.lastRound) void this.group.cluster.refresh()
     const { round, gained, assignedTopics } = rounds.apply(synced, this.ownership.mustStay)
     membership.enter('consuming')
     membership.heartbeatDue.notify()

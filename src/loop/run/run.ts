@@ -90,7 +90,7 @@ export class Run {
       if (!isConnected) await consumerGroup.cluster.refreshMetadataIfNecessary()
       if (this.ending) return
       const { metadata } = consumerGroup.cluster.brokerPool
-      if (metadata && !isConnected) group.cluster.update(metadata)
+      if (metadata && !isConnected) group.cluster.update(metadata, { mayBeOld: true })
       group.subscription.subscribe(consumerGroup.topicsSubscribed)
       group.cluster.open(group.subscription.topics, { refreshed: () => this.records.wake(), failed: this.failed })
       await this.member.start()
@@ -104,8 +104,6 @@ export class Run {
     if (this.ending) return
     this.listener.started()
     loop.start()
-    // kafkajs' metadata lack the leader epochs.
-    if (!isConnected) void group.cluster.refresh()
     this.rebalanceEvents.started()
   }
 

@@ -1,5 +1,4 @@
-import { expect, test } from '@jest/globals'
-import type { PartitionMetadata } from '../../../cluster/requests'
+import { expect, jest, test } from '@jest/globals'
 import { countIn, PartitionCounts } from './partition-counts'
 
 test.each([
@@ -16,19 +15,19 @@ test.each([
 })
 
 function create(fromBeginning = false) {
-  const present = new Array<PartitionMetadata>(4)
-  const counts = new PartitionCounts({ fromBeginning: () => fromBeginning }, { partitions: () => present })
+  const oldSize = jest.fn<() => number | undefined>(() => 4)
+  const counts = new PartitionCounts({ fromBeginning: () => fromBeginning }, { oldSize })
   counts.note('t', '')
   const sent = (entry = {}, topic = 't') => counts.addTo(topic, { partition: 0, offset: '5', ...entry }).metadata
-  return { present, counts, sent }
+  return { oldSize, counts, sent }
 }
 
 test('a commit has the lowest count that the member has seen', () => {
-  const { present, counts, sent } = create()
-  present.length = 9
+  const { oldSize, counts, sent } = create()
+  oldSize.mockReturnValue(9)
   expect([sent(), sent({ metadata: null })]).toEqual(Array(2).fill('kafkajs-sticky-assignor partitions=4'))
   counts.note('t', 'kafkajs-sticky-assignor partitions=3')
-  present.length = 0
+  oldSize.mockReturnValue(undefined)
   expect(sent()).toBe('kafkajs-sticky-assignor partitions=3')
 })
 

@@ -24,13 +24,13 @@ export class PartitionCounts {
 
   constructor(
     private readonly service: Pick<Service, 'fromBeginning'>,
-    private readonly cluster: Pick<Cluster, 'partitions'>,
+    private readonly cluster: Pick<Cluster, 'oldSize'>,
   ) {}
 
-  /** Notes the topic's present count, and the count in the metadata of one of its commits. Returns the lowest so far. */
+  /** Notes the count that this member has seen, and that in the metadata of a commit. Returns the lowest so far. */
   note(topic: string, metadata?: string | null): number {
-    const present = this.cluster.partitions(topic).length || Number.POSITIVE_INFINITY
-    const count = Math.min(this.lowest.get(topic) ?? present, present, countIn(metadata))
+    const seen = this.cluster.oldSize(topic) ?? Number.POSITIVE_INFINITY
+    const count = Math.min(this.lowest.get(topic) ?? seen, seen, countIn(metadata))
     this.lowest.set(topic, count)
     return count
   }

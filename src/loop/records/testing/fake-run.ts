@@ -168,6 +168,7 @@ export function fakeRun(options: Options = {}) {
     partitions: () => leaders,
     refresh: jest.fn(),
     refreshIfOld: jest.fn(),
+    oldSize: () => undefined,
     maxAgeMs: 300_000,
   }
   const reporter = { warnOnce: jest.fn(), featureUnavailable: jest.fn(), forget: jest.fn() }

@@ -137,6 +137,30 @@ const leaderReadsAnotherTopic: Script = async testbed => {
   expectAdded(sim, 1)
 }
 
+/** A new group's topic grows between `subscribe()` and `run()`. Later pods find a commit only for partition 0. */
+const growsBeforeRun: Script = async testbed => {
+  const sim = testbed(setupOf({ initialDelay: 3000 }))
+  const first = range(3).map(() => sim.service({ fromBeginning: false }, rebalanceEvents))
+  await Promise.all(first.map(service => service.subscribe()))
+  grow(sim, 8)
+  await sleep(10_000)
+  await Promise.all(first.map(service => service.run(commitsByHand()(service))))
+  await sleep(10_000).then(() => sim.send(0))
+  await sleep(10_000).then(() => Promise.all(first.map(({ consumer }) => consumer.disconnect())))
+  await startPod(sim)
+  await sleep(20_000)
+  sim.expect({ offsets: [older] })
+}
+
+/** The topic grows just after a new group's first round, while `onPartitionsAssigned` runs. */
+const growsDuringFirstLoad: Script = async testbed => {
+  const sim = testbed(setupOf())
+  void sleep(1000).then(() => grow(sim, 6))
+  await startPod(sim, undefined, { assignor: { onPartitionsAssigned: () => sleep(3000) }, metadataMaxAge: 30_000 })
+  await sleep(60_000)
+  expectAdded(sim)
+}
+
 const keepsOwnMetadata: Script = async testbed => {
   const sim = testbed(setupOf({ partitions: 1 }))
   await startPod(sim, commitsByHand('mine'))
@@ -164,6 +188,8 @@ const scripts: Scripts = {
   'the commits are hard to read': withoutStock(commitsAreHardToRead),
   'three pods come from stock kafkajs, and get no older records': withoutStock(comesFromStock(3)),
   'ten pods come from stock kafkajs, and get no older records': withoutStock(comesFromStock(10)),
+  'one that comes between subscribe() and run() is older than the group': growsBeforeRun,
+  'one that comes during the first load is younger than the group': withoutStock(growsDuringFirstLoad),
   "a service's commit metadata stay its own": keepsOwnMetadata,
   'commits succeed on a broker that allows no metadata': brokerAllowsNoMetadata,
 }
