@@ -278,8 +278,7 @@ export class Member {
       return rounds.joinAndSync()
     })
     this.backoff.joined()
-    // kafkajs' metadata lack the leader epochs, and do not show which partitions exist at the group's start.
-    if (!membership.lastRound) void this.group.cluster.refresh()
+    if (!membership.lastRound) this.group.inBackground(() => this.topicWatch.readAtStart())
     const { round, gained, assignedTopics } = rounds.apply(synced, this.ownership.mustStay)
     membership.enter('consuming')
     membership.heartbeatDue.notify()

@@ -32,6 +32,16 @@ export class TopicWatch {
   ) {}
 
   /**
+   * Replaces kafkajs' metadata, which lack the leader epochs and may be older than the group. Asks the coordinator, as
+   * the leader has for its plan: partitions that a lagging broker omits would later count as added.
+   */
+  async readAtStart(): Promise<void> {
+    const { topics, subscription, cluster } = this.group
+    const states = await topics.read(subscription.topics).catch(() => undefined)
+    if (states?.response) cluster.update(states.response)
+  }
+
+  /**
    * Starts watching. The leader passes the topic metadata that it has `planned` with. A follower does not know those
    * metadata, so it compares with the result of its own first check. It cannot use its cached metadata, which may be
    * older than the leader's.

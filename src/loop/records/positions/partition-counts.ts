@@ -29,8 +29,10 @@ export class PartitionCounts {
 
   /** Notes the count that this member has seen, and that in the metadata of a commit. Returns the lowest so far. */
   note(topic: string, metadata?: string | null): number {
-    const seen = this.cluster.oldSize(topic) ?? Number.POSITIVE_INFINITY
-    const count = Math.min(this.lowest.get(topic) ?? seen, seen, countIn(metadata))
+    // Only the first size counts, because a smaller one may come from a broker that lags.
+    const known = this.lowest.get(topic)
+    const seen = Number.isFinite(known) ? known : this.cluster.oldSize(topic)
+    const count = Math.min(seen ?? Number.POSITIVE_INFINITY, countIn(metadata))
     this.lowest.set(topic, count)
     return count
   }

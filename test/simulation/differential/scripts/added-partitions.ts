@@ -152,6 +152,26 @@ const growsBeforeRun: Script = async testbed => {
   sim.expect({ offsets: [older] })
 }
 
+/** While a new group starts, a broker that is neither its coordinator nor its seed has yet to learn of a growth. */
+const brokerLags: Script = async testbed => {
+  const sim = testbed(setupOf({ initialDelay: 3000 }))
+  const broker = sim.cluster.brokers.find(({ id }) => id !== 1 && id !== sim.cluster.coordinator)!
+  const { image } = broker
+  grow(sim, 8)
+  const current = await sleep(1000).then(() => broker.image)
+  broker.image = image
+  const client = { brokers: [`${sim.cluster.broker(1).host}:${sim.cluster.broker(1).port}`] }
+  const starting = Promise.all(range(6).map(() => startPod(sim, commitsByHand(), { client })))
+  await sleep(15_000).then(() => (broker.image = current))
+  const first = await starting
+  await sleep(10_000)
+  for (const id of range(4)) sim.send(id)
+  await sleep(10_000).then(() => Promise.all(first.map(stop)))
+  await startPod(sim)
+  await sleep(20_000)
+  sim.expect({ offsets: range(4).fill(older) })
+}
+
 /** The topic grows just after a new group's first round, while `onPartitionsAssigned` runs. */
 const growsDuringFirstLoad: Script = async testbed => {
   const sim = testbed(setupOf())
@@ -189,6 +209,7 @@ const scripts: Scripts = {
   'three pods come from stock kafkajs, and get no older records': withoutStock(comesFromStock(3)),
   'ten pods come from stock kafkajs, and get no older records': withoutStock(comesFromStock(10)),
   'one that comes between subscribe() and run() is older than the group': growsBeforeRun,
+  'one that a lagging broker lacks is older than the group': withoutStock(brokerLags),
   'one that comes during the first load is younger than the group': withoutStock(growsDuringFirstLoad),
   "a service's commit metadata stay its own": keepsOwnMetadata,
   'commits succeed on a broker that allows no metadata': brokerAllowsNoMetadata,
