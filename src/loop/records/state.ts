@@ -126,7 +126,7 @@ export class RunState {
   }
 
   /** Schedules a pass, so that the next Fetch is sent. It is one over all partitions if there was none for `reviewMs`. */
-  fetchEnded(): void {
+  wakeFetchers(): void {
     if (now() - this.reviewedAt >= Math.min(reviewMs, this.cluster.maxAgeMs / 4)) this.wake()
     else if (!this.isStopped) this.schedulePass()
   }

@@ -1,6 +1,6 @@
 import type { Connection } from '../../../cluster/connection'
 import type { Address, FetchResponse } from '../../../cluster/requests'
-import { OverdueWatch } from '../../../support/alarm'
+import { Alarm, OverdueWatch } from '../../../support/alarm'
 import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
@@ -70,10 +70,12 @@ export class BrokerFetcher {
   private readonly events: FetchEvents
   private readonly results: FetchResults
   private readonly overdue = new OverdueWatch()
+  /** Rings when `lingerMs` are over. That happens at any traffic, so it must not cause a pass over all partitions. */
+  private readonly linger = new Alarm(() => this.wake())
   private members = none
   private active: PartitionState[] = []
   private readonly quiet = new Set<PartitionState>()
-  /** Whether a Fetch has ended since the last `update()`. */
+  /** Whether a Fetch or `lingerMs` have ended since the last `update()`. */
   hasNews = false
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
@@ -118,6 +120,7 @@ export class BrokerFetcher {
     this.active = []
     this.quiet.clear()
     this.overdue.close()
+    this.linger.clear()
     this.main.connection.close()
     this.second.connection.close()
     this.events.ended()
@@ -257,7 +260,14 @@ export class BrokerFetcher {
   private isNeededOrWake(states: readonly PartitionState[], includesQuiet = false): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!includesQuiet && !states.some(({ buffer }) => buffer.isEmpty)) return false
-    return this.run.idleWorkers > 0 || this.run.isDueOrWake(this.respondedAt + lingerMs)
+    if (this.run.idleWorkers > 0 || now() >= this.respondedAt + lingerMs) return true
+    this.linger.ringBy(this.respondedAt + lingerMs)
+    return false
+  }
+
+  private wake(): void {
+    this.hasNews = true
+    this.run.wakeFetchers()
   }
 
   private mayReadOrWake(state: PartitionState): boolean {
@@ -322,10 +332,9 @@ export class BrokerFetcher {
     }
     overdue.end(watched)
     via.isBusy = false
-    this.hasNews = true
     this.respondedAt = now()
     if (via === this.main) this.events.ended()
-    run.fetchEnded()
+    this.wake()
   }
 
   private received(via: FetchConnection, response: FetchResponse, earlyByMs: number): void {
