@@ -116,7 +116,7 @@ describe('beside Java members (needs Java)', () => {
     ['range', { defaultLoop: true }],
   ])('in a %s group, a Java member with the client id of the console consumer gets nothing', async (assigner, loop) => {
     const group = await startGroup({ topics: { [`console-${assigner}`]: 4 }, assigner })
-    const service = await add(group, 'service', 'ours', loop)
+    const service = await group.addWith('service', loop)
     await group.settled()
     const tool = await add(group, 'tool', 'java', {
       assigner: 'stock',

@@ -7,6 +7,7 @@
 const Broker = require('kafkajs/src/broker')
 const apiKeys = require('kafkajs/src/protocol/requests/apiKeys')
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
+const { Wire } = require('../../../dist/loop/sockets/wire')
 const { decodeSubscription, encodeAssignment, encodeSubscription } = require('../../../dist/protocol')
 
 function tamper(method, change) {
@@ -79,11 +80,13 @@ const flaws = {
       throw new Error('hunter2')
     }),
   'rejects later': () => afterSync(() => Promise.reject('hunter2')),
-  'shows each Fetch': () =>
-    tamper('fetch', (send, { maxBytes }) => {
-      console.error(`Fetch of ${maxBytes}`)
-      return send()
-    }),
+  'shows each Fetch': () => {
+    const { send } = Wire.prototype
+    Wire.prototype.send = function (format, content, waitMs) {
+      if (format.api.apiName === 'Fetch') console.error(`Fetch of ${content.maxBytes}`)
+      return send.call(this, format, content, waitMs)
+    }
+  },
 }
 
 flaws[String(process.env.FLAW)]?.()
