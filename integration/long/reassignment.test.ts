@@ -45,6 +45,7 @@ test("with the plain assigner, the leader's and a follower's partitions change b
 
   await group.add('c')
   expect(await group.settled()).toMatchObject({ moved: 2, rebalance: { moved: 2, kept: 4 } })
-  await group.everyRecordOnce()
+  // kafkajs joins again when a partition changes its broker, and then repeats what it has not committed.
+  await group.everyRecordOnce({ plainAsStock: true })
   expect(group.members.flatMap(({ crashes }) => crashes)).toEqual([])
 })
