@@ -78,13 +78,15 @@ export interface Traffic {
   perSecond: number
   /** Sends each record to the next topic. Otherwise all partitions of one topic get a record first. */
   alternatesTopics?: true
+  /** Picks each partition at random. In turns, the members of a round robin would get records at even intervals. */
+  isRandom?: true
 }
 
 /** Produces a record whose value is the time (`now()`, in ms), from which the consumer computes the latency. */
 export const sendRecord = ({ producer }: Broker, topic: string, partition: number) =>
   producer.send({ topic, messages: [{ partition, value: String(now()) }] })
 
-/** Produces one record at a time, to all partitions in turn, for as long as `measure` runs. */
+/** Produces one record at a time, by default to all partitions in turn, for as long as `measure` runs. */
 export async function withTraffic<T>(broker: Broker, traffic: Traffic, measure: () => Promise<T>): Promise<T> {
   const { topics, partitions, perSecond } = traffic
   let measuring = true
@@ -93,9 +95,10 @@ export async function withTraffic<T>(broker: Broker, traffic: Traffic, measure: 
     for (let sent = 0; measuring; sent++) {
       const earlyMs = start + (sent * 1000) / perSecond - now()
       if (earlyMs > 0) await sleep(earlyMs)
+      const turn = traffic.isRandom ? randomInt(topics.length * partitions) : sent
       const [topicTurn, partitionTurn] = traffic.alternatesTopics
-        ? [sent, Math.floor(sent / topics.length)]
-        : [Math.floor(sent / partitions), sent]
+        ? [turn, Math.floor(turn / topics.length)]
+        : [Math.floor(turn / partitions), turn]
       await sendRecord(broker, topics[topicTurn % topics.length]!, partitionTurn % partitions)
     }
   }

@@ -80,7 +80,7 @@ async function main(argv: string[]): Promise<number> {
   const node = await installNodeRelease(nodeReleases[24])
   const broker = await startBroker()
   for (const topic of topics) await createTopics(broker.admin, { [topic]: partitions })
-  const results = await withTraffic(broker, { topics, partitions, perSecond: 50 }, async () => {
+  const results = await withTraffic(broker, { topics, partitions, perSecond: 50, isRandom: true }, async () => {
     // Wait before measuring, because the broker stays busy with the new partitions long after it reports them as ready.
     await sleep(Number(values['settle-seconds']) * 1000)
     const contenders = ['stock' as const, ...sides.map(([side]) => side)]
