@@ -232,9 +232,10 @@ export class Cluster extends KnownTopics {
   private showsElection({ topicMetadata }: MetadataResponse): boolean {
     return topicMetadata.some(({ topic, partitionMetadata }) => {
       const known = this.partitions(topic)
-      return partitionMetadata.some(
-        ({ partitionId, leaderEpoch = -1 }) => leaderEpoch > (known[partitionId]?.leaderEpoch ?? leaderEpoch),
-      )
+      return partitionMetadata.some(({ partitionId, leaderEpoch = -1 }) => {
+        const before = known[partitionId]?.leaderEpoch ?? -1
+        return before >= 0 && leaderEpoch > before
+      })
     })
   }
 

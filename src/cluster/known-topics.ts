@@ -8,9 +8,17 @@ import type { MetadataResponse, PartitionMetadata } from './requests'
  */
 const newForMs = 300_000
 
+/** What is kept of a partition's metadata. */
+export interface Leadership {
+  readonly leader: number
+  /** -1 if the metadata have none. */
+  readonly leaderEpoch: number
+  readonly isUnderReplicated: boolean
+}
+
 /** The partitions of a consumer's topics, as of the last Metadata response, and which of them were added recently. */
 export class KnownTopics {
-  private readonly topics = new Map<string, readonly PartitionMetadata[]>()
+  private readonly topics = new Map<string, readonly Leadership[]>()
   /** By topic: its partition count (`size`), the count `before` partitions were added and when that was seen (`at`). */
   private readonly growth = new Map<string, { size: number; before: number; at: number }>()
 
@@ -18,7 +26,7 @@ export class KnownTopics {
   constructor(readonly maxAgeMs: number) {}
 
   /** Returns the cached metadata of a topic's partitions, indexed by partition id. Empty for an unknown topic. */
-  partitions(topic: string): readonly PartitionMetadata[] {
+  partitions(topic: string): readonly Leadership[] {
     return this.topics.get(topic) ?? []
   }
 
@@ -43,10 +51,7 @@ export class KnownTopics {
       // that the next Fetch is still sent and fails with the authorization error, which the user then sees.
       if (topicErrorCode === topicErrors.unauthorized) continue
       const size = partitionMetadata.length
-      // An array is used, because building a Map is slow with thousands of partitions.
-      const byId = new Array<PartitionMetadata>(size)
-      for (const partition of partitionMetadata) byId[partition.partitionId] = partition
-      this.topics.set(topic, byId)
+      this.topics.set(topic, leadershipsOf(partitionMetadata))
       if (mayBeOld && !this.growth.has(topic)) continue
       // A topic that has shrunk was deleted and created again, so its former size says nothing about what is new.
       if (size > 0 && size < (this.oldSize(topic) ?? 0)) this.growth.delete(topic)
@@ -54,4 +59,18 @@ export class KnownTopics {
         this.growth.set(topic, { size, before: this.oldSize(topic) ?? size, at: now() })
     }
   }
+}
+
+/** Each member knows all partitions of its topics, so those with the same leader share an object where they can. */
+function leadershipsOf(partitions: readonly PartitionMetadata[]): Leadership[] {
+  const byId = new Array<Leadership>(partitions.length)
+  const byLeader = new Map<number, Leadership>()
+  for (const { partitionId, leader, leaderEpoch = -1, replicas, isr } of partitions) {
+    const isUnderReplicated = isr.length < replicas.length
+    const known = byLeader.get(leader)
+    if (known?.leaderEpoch !== leaderEpoch || known.isUnderReplicated !== isUnderReplicated)
+      byLeader.set(leader, { leader, leaderEpoch, isUnderReplicated })
+    byId[partitionId] = byLeader.get(leader)!
+  }
+  return byId
 }

@@ -1,13 +1,8 @@
 import { KnownTopics } from '../cluster/known-topics'
-import type { Broker, MetadataResponse, PartitionMetadata } from '../cluster/requests'
+import type { Broker, MetadataResponse } from '../cluster/requests'
 import type { KafkaJSBroker, KafkaJSCluster, ProtocolRequest } from '../kafkajs/internals'
 import { metadataMaxAgeOf } from '../kafkajs/settings'
 import { viewOf } from '../kafkajs/steps'
-
-const byId: PartitionMetadata[] = []
-/** A plain assigner needs only the ids. kafkajs' own objects would stay in memory after kafkajs has replaced them. */
-const idOnly = ({ partitionId }: PartitionMetadata) =>
-  (byId[partitionId] ??= { partitionId, leader: -1, replicas: [], isr: [] })
 
 /** The topics as kafkajs knows them. A plain assigner opens no connection of its own. */
 export class KafkaJSMetadata extends KnownTopics {
@@ -21,8 +16,7 @@ export class KafkaJSMetadata extends KnownTopics {
   }
 
   catchUp(): void {
-    const topics = this.latest?.topicMetadata ?? []
-    this.updateTopics(topics.map(topic => ({ ...topic, partitionMetadata: topic.partitionMetadata.map(idOnly) })))
+    this.updateTopics(this.latest?.topicMetadata ?? [])
   }
 
   /**

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { PartitionMetadata } from '../../cluster/requests'
+import type { Leadership } from '../../cluster/known-topics'
 import { t } from '../../loop/group/testing/fake-group'
 import { stockName } from '../../protocol'
 import { Gains } from './gains'
@@ -12,7 +12,7 @@ function member(protocol: string) {
     last: null as { generation: number; partitions: ReturnType<typeof t> } | null,
     revoked: t(2),
   }
-  const cluster = { partitions: () => new Array<PartitionMetadata>(known.size), wasAdded: () => known.isGrowthRecent }
+  const cluster = { partitions: () => new Array<Leadership>(known.size), wasAdded: () => known.isGrowthRecent }
   const gains = new Gains(subscription, cluster)
   expect(gains.count(protocol, t(0, 1))).toBe(0)
   subscription.last = { generation: 1, partitions: t(0, 1) }

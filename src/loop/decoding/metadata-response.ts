@@ -9,8 +9,8 @@ interface Node {
 }
 
 /**
- * Reads a Metadata response of version 6 or 7. Every member keeps the metadata of all partitions of its topics, and a
- * cluster has few different lists of replicas. So equal lists are one array, which nobody may change.
+ * Reads a Metadata response of version 6 or 7. Every member reads the metadata of all partitions of its topics after
+ * each rebalance, and a cluster has few different lists of replicas. So equal lists are one array, which nobody may change.
  */
 export function readMetadataResponse(bytes: Buffer, version: number) {
   const fields = new Fields(bytes)
@@ -55,7 +55,7 @@ export function readMetadataResponse(bytes: Buffer, version: number) {
   }
 }
 
-/** Uses that reader for kafkajs' own requests too. kafkajs keeps their result, although only the start of a run reads it. */
+/** Uses that reader for kafkajs' own requests too. It is several times as fast, which shortens a start. */
 export const withSharedReplicas: Step<KafkaJSConnection['send']> = (send, protocol) => {
   const { apiName, apiVersion } = protocol.request
   if (apiName !== 'Metadata' || apiVersion !== 6) return send(protocol)

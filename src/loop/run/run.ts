@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { listOf, nameOf } from '../../cluster/by-topic'
 import { kindOf } from '../../cluster/failures'
-import type { Modules, Runner } from '../../kafkajs/internals'
+import type { KafkaJSCluster, Modules, Runner } from '../../kafkajs/internals'
 import { guardLogger } from '../../kafkajs/loggers'
 import type { Settings } from '../../kafkajs/settings'
 import type { MemberOptions } from '../../options/defaults'
@@ -89,8 +89,7 @@ export class Run {
       this.events.emit('connect')
       if (!isConnected) await consumerGroup.cluster.refreshMetadataIfNecessary()
       if (this.ending) return
-      const { metadata } = consumerGroup.cluster.brokerPool
-      if (metadata && !isConnected) group.cluster.update(metadata, { mayBeOld: true })
+      if (!isConnected) this.takeMetadata(consumerGroup.cluster.brokerPool)
       group.subscription.subscribe(consumerGroup.topicsSubscribed)
       group.cluster.open(group.subscription.topics, { refreshed: () => this.records.wake(), failed: this.failed })
       await this.member.start()
@@ -105,6 +104,13 @@ export class Run {
     this.listener.started()
     loop.start()
     this.rebalanceEvents.started()
+  }
+
+  /** kafkajs needs the topics no more, and would keep them in memory for ever. */
+  private takeMetadata(pool: KafkaJSCluster['brokerPool']): void {
+    if (!pool.metadata) return
+    this.group.cluster.update(pool.metadata, { mayBeOld: true })
+    pool.metadata = { ...pool.metadata, topicMetadata: [] }
   }
 
   /**

@@ -63,7 +63,7 @@ const retrying = <Result>(send: () => Promise<Result>) =>
 async function lastBatch(cluster: GroupConnection['cluster'], topic: string) {
   let failure: unknown
   for (const leader of cluster.brokers.values()) {
-    const ids = cluster.partitions(topic).flatMap(each => (each.leader === leader.nodeId ? each.partitionId : []))
+    const ids = cluster.partitions(topic).flatMap((each, id) => (each.leader === leader.nodeId ? id : []))
     try {
       const batch = ids.length > 0 && (await cluster.send(leader, broker => lastBatchOn(broker, leader, topic, ids)))
       if (batch) return batch

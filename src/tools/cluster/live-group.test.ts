@@ -37,14 +37,14 @@ test.each([
 test('believes that a group is Dead only when the replicas of __consumer_offsets are in sync', async () => {
   responding([...Array(7).fill(dead), stable], { listGroups: async () => ({ groups: [] }) })
   let checks = 0
-  const partition = () => ({ partitionId: 0, leader: 2, replicas: [1, 2], isr: ++checks < 3 ? [2] : [1, 2] })
+  const partition = () => ({ leader: 2, leaderEpoch: 0, isUnderReplicated: ++checks < 3 })
   jest.spyOn(Cluster.prototype, 'partitions').mockImplementation(() => [partition()])
   expect([(await inspectJson('--timeout 20000')).error?.code, checks]).toEqual(['STICKY_ERR_NO_SUCH_GROUP', 4])
 })
 
 test('doubts a group’s absence if the time runs out during a failover', async () => {
   responding([dead], { listGroups: async () => ({ groups: [] }) })
-  const lagging = { partitionId: 0, leader: 2, replicas: [1, 2], isr: [2] }
+  const lagging = { leader: 2, leaderEpoch: 0, isUnderReplicated: true }
   jest.spyOn(Cluster.prototype, 'partitions').mockReturnValue([lagging])
   expect((await inspectJson('--timeout 2000')).error?.message).toMatch(/^no group "g".*may be wrong.*new coordinator/)
 })

@@ -47,7 +47,7 @@ const minAttemptsIfDead = 5
  * caught up. So Dead is not believed while any replica of that topic is out of sync.
  */
 const mayBeFailingOver = (cluster: GroupConnection['cluster']): boolean =>
-  cluster.partitions(offsetsTopic).some(({ isr, replicas }) => isr.length < replicas.length)
+  cluster.partitions(offsetsTopic).some(({ isUnderReplicated }) => isUnderReplicated)
 
 /**
  * Sends DescribeGroups. While the group is rebalancing, or may be reported as `Dead` by mistake, repeats the request
