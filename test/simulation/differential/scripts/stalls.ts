@@ -42,7 +42,10 @@ const grows = ({ begin, run, options, members = 1, isEarly, isIdle, noticedAfter
     await sleep(600_000)
     for (const [member, figures] of all.entries()) {
       sim.check(`drops of m${member}`, figures.filter((ms, i) => ms < figures[i - 1]!).length, 0)
-      sim.check(`unnoticedMs of m${member}`, 600_000 - figures.at(-1)!, below(noticedAfterMs))
+      // A stall stands still during a retry and then catches up, so a single reading would depend on the seed.
+      const lastMinute = figures.slice(-120).map((ms, i) => 600_000 - 500 * (119 - i) - ms)
+      const unnoticedMs = lastMinute.reduce((sum, ms) => sum + ms) / lastMinute.length
+      sim.check(`unnoticedMs of m${member}`, unnoticedMs, below(noticedAfterMs))
     }
     if (typeof end !== 'function') return
     end()
