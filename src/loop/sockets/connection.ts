@@ -119,8 +119,9 @@ class BrokerConnection implements Connection {
     const { sockets } = this
     const { open, failures } = sockets
     if (open.length === 0 && failure && !this.opening) throw failure.error
+    if (sockets.backoffLeftMs(!sockets.lenderFor(this)) === 0) this.reconnect()
+    // Only now, because `reconnect()` closes spare sockets.
     const lender = sockets.lenderFor(this)
-    if (sockets.backoffLeftMs(!lender) === 0) this.reconnect()
     if (open.length === 0 && !this.opening) throw failures?.error
     if (!failures && this.openingMs < borrowAfterMs) return undefined
     if (!lender) for (const socket of open) socket.share()
