@@ -1,5 +1,6 @@
 // Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing
 // a broker. The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
+import { chooseStartMs } from '../../../../src/loop/records/positions/starts'
 import type { Assigner } from '../../driver/service'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import type { Config, PodSpec, Start } from './config'
@@ -108,7 +109,13 @@ function chooseStarts(random: Random, config: Config, steps: Step[]) {
   }
   // Only a partition without a commit can start at the log's end, so some stay without records for long.
   if (random.chance(0.5)) config.producedEveryMs *= 10
-  if (steps.some(step => step.do === 'deploy')) return
+  const deploy = steps.find(step => step.do === 'deploy')
+  // The first members keep their partitions until the starts are settled. Those moves must not count as the deploy's.
+  if (deploy && config.movesOnce) {
+    deploy.at += chooseStartMs
+    config.durationMs += chooseStartMs
+  }
+  if (deploy) return
   const [first] = steps.filter(step => step.do === 'start').sort((a, b) => a.at - b.at)
   const at = first!.at + config.initialDelay + Math.round(random.logUniform(20, 7000))
   steps.push({ ...first!, ...(first!.instance && { instance: 'pod400' }), who: 400, at })
