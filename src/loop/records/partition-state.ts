@@ -8,6 +8,7 @@ import { RequestBackoff } from './request-backoff'
 import type { Service } from './service'
 
 let statesCreated = 0
+let turnsBegun = 0
 
 /**
  * The consume loop's state of one partition. The offsets are kept in `cursor` and `committed`; normally
@@ -48,11 +49,11 @@ export class PartitionState {
    */
   resolvesInPart = false
   /**
-   * The sequence number of the partition's latest `Turn`, from 1. `WaitingPartitions` prefers the lowest.
-   * Before its first turn, the partition has a random number below 1, as kafkajs shuffles the partitions of a Fetch.
-   * With a fixed order, a consumer that leaves after a few records would starve the same partitions each time.
+   * The sequence number of the partition's latest `Turn`. `WaitingPartitions` prefers the lowest. A new partition queues
+   * behind the others, because its first call may wait for state to load. Those of one assignment get a random order, as
+   * in kafkajs. With a fixed one, a consumer that leaves after a few records would starve the same partitions each time.
    */
-  lastTurn = -Math.random()
+  lastTurn = turnsBegun + Math.random()
   /** When the partition's latest `Turn` ended, by `now()`. */
   turnEndedAt = Number.NEGATIVE_INFINITY
   /** Counts the END_BATCH_PROCESS events that `FetchEvents` has not seen yet. */
@@ -65,6 +66,10 @@ export class PartitionState {
     this.topic = partition.topic
     this.name = partition.name
     this.cursor = new Cursor(partition, service)
+  }
+
+  turnBegan(): void {
+    this.lastTurn = ++turnsBegun
   }
 
   get buffer(): BufferedRecords {

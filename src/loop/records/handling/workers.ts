@@ -16,7 +16,6 @@ import { WaitingPartitions } from './waiting'
  */
 export class Workers {
   private readonly waiting: WaitingPartitions
-  private turnsBegun = 0
   /** How many batches all workers have handled since their last auto commit. A part of a batch counts as a fraction. */
   private batchesSinceCommit = 0
 
@@ -74,7 +73,7 @@ export class Workers {
   private async work(state: PartitionState, turnEnded: () => void): Promise<void> {
     const { run, commits } = this
     const turn = new HandlerTurn(state, run, commits, this.seeks)
-    state.lastTurn = ++this.turnsBegun
+    state.turnBegan()
     run.turns.set(state.name, turn)
     try {
       // With a backlog, let the event loop send the next Fetch first. A CPU-bound handler would otherwise delay it.
