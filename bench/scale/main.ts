@@ -5,9 +5,9 @@
  *
  *     npm run bench:scale -- [--only creating,leave,return,running] [--sides ours,plain] [--runs 3] [--members 200]
  *                            [--processes 10] [--partitions 3000] [--topics 30] [--settle-seconds 30]
- *                            [--step-seconds 6] [--running-seconds 90] [--options '{"stateDirectory":false}']
+ *                            [--step-seconds 10] [--running-seconds 90] [--options '{"stateDirectory":false}']
  *
- * With `--runs 1 --running-seconds 15`, it takes about four minutes.
+ * With `--runs 1 --running-seconds 15`, it takes about five minutes.
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
@@ -55,7 +55,7 @@ const { values } = parseArgs({
     partitions: { type: 'string', default: '3000' },
     topics: { type: 'string', default: '30' },
     'settle-seconds': { type: 'string', default: '30' },
-    'step-seconds': { type: 'string', default: '6' },
+    'step-seconds': { type: 'string', default: '10' },
     'running-seconds': { type: 'string', default: '90' },
     sides: { type: 'string' },
     options: { type: 'string', default: '{}' },
@@ -69,7 +69,7 @@ const names = Array.from({ length: Number(values.members) }, (_, i) => `member-$
 const processes = Number(values.processes)
 const namesIn = (process: number) => names.filter((_, i) => i % processes === process)
 const partitionCount = Number(values.partitions)
-/** The minimum length of a step, and half that of the start. Equal lengths make the CPU times comparable. */
+/** The minimum length of a step, and half that of the start. CPU times compare only if every side is stable by then. */
 const stepSeconds = Number(values['step-seconds'])
 
 async function main(argv: string[]): Promise<number> {
