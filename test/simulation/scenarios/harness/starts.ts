@@ -35,7 +35,7 @@ class Claim {
 
 /** The end of a log, as a broker has told it to a member that has found no committed offset. */
 interface End extends RecordAt {
-  readonly claim: Claim
+  claim: Claim
   /** When the service sought instead. */
   overruledAt: number
   isUsed: boolean
@@ -141,6 +141,9 @@ export class Starts {
         sim.fail('start is not settled', `${key} moves from ${last.member.name} to ${member.name}`, { level: 'strict' })
       const claim = new Claim(member, key, sim.clock.now)
       this.claims.push(claim)
+      // A revoked partition stays until its start is settled. If it is assigned back meanwhile, that start still holds.
+      if (last?.member === member && member.isCooperative && this.chosenAt(last) === Infinity)
+        for (const end of this.ends) if (end.claim === last) end.claim = claim
       if (sim.judges('strict')) this.awaitChoice(claim)
     }
   }
