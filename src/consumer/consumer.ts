@@ -21,6 +21,7 @@ import { invalidOption } from '../support/option-checks'
 import { hasMockTimers } from '../support/timing'
 import {
   type Fallback,
+  fallbackForCustom,
   fallbackUnless,
   isPlainByDefault,
   refuseCallbacks,
@@ -42,6 +43,8 @@ export class Consumer {
   /** Why kafkajs runs the consumer; undefined while this package does. */
   private fallback: Fallback | undefined
   private readonly strategies: Strategy[] = []
+  /** What `assigner()` has returned. The service gets copies, which it may change. */
+  private readonly assigners: Assigner[] = []
   private options: AssignorOptions
   /** The strategy of the first assignor, if that assignor keeps kafkajs' loop only by default. */
   private readonly plainByDefault: Strategy | null
@@ -60,7 +63,7 @@ export class Consumer {
       if (this.mode instanceof OwnLoop) this.mode.crash(error)
     })
     inBackground(async () => reporter.setClientId(await clientIdOf(cluster)))
-    this.parts = { cluster, reporter, inBackground, readable: watchSubscribe(cluster) }
+    this.parts = { cluster, reporter, inBackground, readable: watchSubscribe(cluster, reporter) }
     this.fallback =
       requestedFallback(this.options, reporter) ??
       fallbackUnless(() => {
@@ -81,13 +84,14 @@ export class Consumer {
     this.strategies.push(name)
     this.parts.reporter.configure(this.options)
     this.mode.configure(this.strategies, this.options)
-    return {
+    this.assigners.push({
       name,
       // The version of Kafka's ConsumerProtocolSubscription format in which `protocol` encodes the subscription.
       version: 3,
       protocol: ({ topics }) => this.plain().protocol(name, topics),
       assign: ({ members }) => this.plain().assign(members),
-    }
+    })
+    return { ...this.assigners.at(-1)! }
   }
 
   status(): ConsumerStatus {
@@ -102,7 +106,7 @@ export class Consumer {
   /** Called for each `run()` and restart. Returns null to let kafkajs run its own loop. */
   private start(runner: Runner, modules: Modules): Promise<void> | null {
     if (!(this.mode instanceof OwnLoop)) return null
-    const started = this.mode.start(runner, modules)
+    const started = fallbackForCustom(runner, this.assigners) ?? this.mode.start(runner, modules)
     if (!('reason' in started)) return started
     this.fallBack(this.mode, started)
     return null

@@ -1,7 +1,10 @@
 import { customAssignerAdvice, factories } from '../assignment/subscription'
+import type { Assigner } from '../kafkajs/assigner-types'
+import type { Runner } from '../kafkajs/internals'
 import type { Unfit } from '../loop/own-loop'
 import { type AssignorOptions, ownLoopOptions, partitionCallbacks } from '../options'
 import type { Strategy } from '../planner/types'
+import { stockName } from '../protocol'
 import type { Reporter } from '../report/reporter'
 import { invalidOption, parseSwitch } from '../support/option-checks'
 import { environment } from '../support/permissions'
@@ -9,8 +12,12 @@ import { environment } from '../support/permissions'
 /** If this environment variable is 1, every assignor is a plain assigner. */
 export const keepKafkaJSLoopVariable = 'KAFKAJS_STICKY_ASSIGNOR_KEEP_KAFKAJS_LOOP'
 
-/** Why kafkajs runs its own consume loop. `Unfit` may show only in `consumer.run()`. */
-export type Fallback = { readonly reason: 'option' } | { readonly reason: 'environment' } | Unfit
+/** Why kafkajs runs its own consume loop. The last two may show only in `consumer.run()`. */
+export type Fallback =
+  | { readonly reason: 'option' }
+  | { readonly reason: 'environment' }
+  | { readonly reason: 'custom-assigner'; readonly assigner: string }
+  | Unfit
 
 /** The default of the option `keepKafkaJSLoop`. Only cooperative rebalances need this package's consume loop. */
 export const isPlainByDefault = (strategy: Strategy): boolean => strategy !== 'cooperative-sticky'
@@ -101,6 +108,24 @@ export function requestedFallback(
       `${keepKafkaJSLoopVariable} has an unknown value, and is ignored. Set it to 1 to let kafkajs run its own consume loop, or to 0`,
     )
   return isOn ? { reason: 'environment' } : undefined
+}
+
+/**
+ * The fallback for a listed assigner that is neither kafkajs' nor one of `ours`. The coordinator might choose it, and only
+ * kafkajs can call it. A copy of one of `ours` is custom too, if it has a method of the service's own.
+ */
+export function fallbackForCustom({ consumerGroup }: Runner, ours: readonly Assigner[]): Fallback | undefined {
+  const custom = consumerGroup?.assigners?.find(
+    ({ name, assign, protocol }) =>
+      name !== stockName &&
+      !ours.some(each => each.name === name && each.assign === assign && each.protocol === protocol),
+  )
+  if (!custom) return undefined
+  const isChanged = ours.some(({ name }) => name === custom.name)
+  return {
+    reason: 'custom-assigner',
+    assigner: `${custom.name}${isChanged ? ' with another assign() or protocol()' : ''}`,
+  }
 }
 
 /** Calls `useInternals`. If that throws, returns the fallback for missing kafkajs internals. */

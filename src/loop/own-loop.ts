@@ -9,7 +9,6 @@ import { metadataMaxAgeOf, settingsOf } from '../kafkajs/settings'
 import type { AssignorOptions } from '../options'
 import { memberOptions } from '../options/defaults'
 import { namesOf, partitionsByTopic } from '../planner/partition-lists'
-import { stockName } from '../protocol'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { StickyAssignorError } from '../support/errors'
 import { CallbackCrashes } from './callback-crashes'
@@ -22,9 +21,7 @@ import { connectionsOf } from './sockets/connection'
 import { ServiceFunctions } from './workarounds/service-functions'
 
 /** Why a `run()` cannot use this package's loop. */
-export type Unfit =
-  | { readonly reason: 'custom-assigner'; readonly assigner: string }
-  | { readonly reason: 'internals'; readonly missing: string }
+export type Unfit = { readonly reason: 'internals'; readonly missing: string }
 
 /** Runs a consumer with this package's member and consume loop, in place of those of kafkajs. */
 export class OwnLoop {
@@ -97,10 +94,6 @@ export class OwnLoop {
   start(runner: Runner, modules: Modules): Promise<void> | Unfit {
     try {
       assume({ runner, consumerGroup: runner.consumerGroup })
-      // The coordinator might choose a third-party assigner that the consumer lists, and only kafkajs can call that.
-      const ours = [...this.group.subscription.strategies, stockName]
-      const custom = runner.consumerGroup.assigners.find(({ name }) => !ours.includes(name))
-      if (custom) return { reason: 'custom-assigner', assigner: custom.name }
       const started = this.supervisor.start(runner, () => this.createRun(runner, modules))
       this.group.reporter.started(() => (this.supervisor.shouldRun ? this.status() : null))
       return started
