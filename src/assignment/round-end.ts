@@ -13,6 +13,7 @@ import type { Round, SyncedRound } from '../report/reporter'
 import { now } from '../support/timing'
 import type { Assignment } from './assignment'
 import type { GroupPlan } from './leader'
+import { isStockMember } from './moves/who-counts'
 import type { LastAssignment } from './subscription'
 import { reportSplitUnit } from './units'
 
@@ -27,12 +28,14 @@ export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | '
 /** If this member has made the plan, remembers and logs it. The plan is in effect even if the member stops now. */
 export function acceptPlan(
   { reporter }: Pick<Assignment, 'reporter'>,
-  { generationId: generation, groupProtocol: protocol, reason }: JoinedRound,
+  { generationId: generation, groupProtocol: protocol, reason, members }: JoinedRound,
   plan: GroupPlan | null,
   times: RoundTimes,
 ): SyncedRound {
   plan?.accepted()
-  return reporter.synced({ generation, protocol, reason, ...times, plan: plan?.report ?? null }, plan?.holders)
+  const hasStockMember = protocol === stockName && members.some(isStockMember)
+  const round = { generation, protocol, reason, hasStockMember, ...times, plan: plan?.report ?? null }
+  return reporter.synced(round, plan?.holders)
 }
 
 /** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */

@@ -16,12 +16,14 @@ export function warnUnlessFirst(
 ): void {
   if (!first || strategies.includes(first.name)) return
   const isCustom = first.name !== stockName
-  const effect = isCustom ? 'assigns no partitions' : 'counts no moves'
+  const effect = isCustom
+    ? 'this package assigns no partitions while the group uses that assigner'
+    : `the group does not change to ${strategies[0]}`
   const advice = isCustom ? `. ${customAssignerAdvice}` : ''
   reporter.warnOnce(
     'assignor-not-first',
     { assigner: first.name },
-    `partitionAssigners prefers ${first.name}, and this package ${effect} while the group uses that assigner. List this package's assignor first${advice}`,
+    `partitionAssigners prefers ${first.name}, and ${effect}. List this package's assignor first${advice}`,
   )
 }
 

@@ -16,6 +16,7 @@ export function rebalanceLine(
   { generation, strategy }: Pick<RebalanceReport, 'generation' | 'strategy'>,
   plan: GroupPlanReport,
   finished: FinishedRebalance,
+  hasStockMember = false,
 ): LogLine {
   const { members, partitions } = plan
   const { moved, kept, minimumMoves, durationMs } = finished
@@ -26,8 +27,8 @@ export function rebalanceLine(
   const cause = causes.filter(Boolean).join(', ') || finished.reason
   const group = { event: 'rebalance', generation, strategy, members, partitions }
   // Members that run stock kafkajs do not report their previous partitions, so moves cannot be counted.
-  if (strategy === stockName) {
-    const message = `${cause}: all partitions were paused and reassigned, because ${stockCause}`
+  if (hasStockMember) {
+    const message = `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`
     return { ...group, ...unlessEmpty({ joined, left }), message }
   }
   const byReason = new Map<string, number>()

@@ -117,7 +117,7 @@ test('a leader that never saw the group stable omits pausedMs', () => {
 test('moves are not counted while a member runs stock kafkajs', () => {
   const group = new ReportedGroup('cooperative-sticky')
   group.round([a, b], topics, { protocol: stockName })
-  group.round([a, c], topics, { protocol: stockName })
+  group.round([a, c], topics, { protocol: stockName, hasStockMember: true })
   expect(group.takeLines().at(-1)).toMatchObject({
     fields: { members: 2, partitions: 12, joined: 'orders-3', left: 'orders-2' },
     message: expect.stringMatching(/^orders-3 joined, orders-2 left: all partitions were paused/),
@@ -131,8 +131,8 @@ test('a deploy of another assignor is not blamed on stock kafkajs alone', () => 
   // While old and new pods have different assignors, kafkajs' protocol is the only one that all of them offer.
   group.round([a, b], topics, { protocol: stockName })
   group.round([a], topics)
-  for (const event of ['rebalance', 'assignment'])
-    expect(linesOf(group, event)[0]!.message).toContain('or a different assignor')
+  expect(linesOf(group, 'rebalance')[0]!.message).not.toContain('kafkajs')
+  expect(linesOf(group, 'assignment')[0]!.message).toContain('or a different assignor')
   expect(linesOf(group, 'migration-complete')[0]!.message).not.toContain('kafkajs')
 })
 
@@ -255,13 +255,14 @@ test.each([
 )
 
 test.each([
-  ['sticky', 6],
-  [stockName, 0],
-])('under %s, the leader counts %d moves for a newcomer, and measures their pause', (protocol, moved) => {
+  ['sticky', false, 6],
+  [stockName, false, 6],
+  [stockName, true, 0],
+])('under %s (stock member: %s), the leader counts %d moves and their pause', (protocol, hasStockMember, moved) => {
   const { metrics } = measured()
   const group = new ReportedGroup('sticky', { metrics })
   group.round([a], topics, { protocol })
-  group.round([a, b], topics, { protocol, stableAt: now - 30 })
+  group.round([a, b], topics, { protocol, hasStockMember, stableAt: now - 30 })
   expect(group.reports[1]!.countedMoves).toBe(moved)
   expect(metrics.paused.mock.calls).toEqual(moved ? [[labels, 30]] : [])
 })

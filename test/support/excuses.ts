@@ -43,7 +43,7 @@ export const excuses = {
   'release under way': 'a release that has begun is finished, even if the partition is assigned back meanwhile',
 
   'moves with faults': 'after a kill, or a fault of a broker or a topic, the last owner of a partition may be unknown',
-  'other assigner': "nobody counts moves while the group uses kafkajs' protocol, or that of a third-party assigner",
+  'other assigner': 'nobody counts moves beside a member that runs stock kafkajs, or under a third-party assigner',
   'unknown move':
     'a member that has missed a round, or forgotten one in a restart, cannot count its moves or tell a new leader',
 

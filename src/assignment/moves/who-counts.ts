@@ -1,3 +1,4 @@
+import type { GroupMember } from '../../cluster/requests'
 import { sizeOf, subtract } from '../../planner/partition-lists'
 import type { PartitionList } from '../../protocol'
 
@@ -7,11 +8,15 @@ import type { PartitionList } from '../../protocol'
  */
 export const neverOwned = 0
 
+/** Whether a subscription has kafkajs' own version, 0, which has no claims. Then nobody knows what has moved. */
+export const isStockMember = ({ memberMetadata }: GroupMember): boolean => !memberMetadata?.[1]
+
 /**
  * The rule by which the metrics count each move once. A partition's new owner counts the move (`Gains`), because it
  * keeps running, whereas every deploy replaces the leader. The leader counts the moves that the new owner cannot see
  * (`LastOwners`): those in its first round, which look like a new group's first assignment, and those of partitions
- * that it claims, which another member has owned meanwhile.
+ * that it claims, which another member has owned meanwhile. Under kafkajs' protocol the leader counts all moves, because
+ * only it can see whether a member runs stock kafkajs.
  *
  * Returns how many of the `received` partitions their new owner counts.
  *

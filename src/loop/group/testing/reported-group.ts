@@ -41,6 +41,7 @@ export class ReportedGroup {
       afterLoss = false,
       leaderId = memberIds[0]!,
       protocol = this.strategy as string,
+      hasStockMember = false,
       says = {} as Record<string, Partial<PlanMember>>,
     } = {},
   ): void {
@@ -64,6 +65,7 @@ export class ReportedGroup {
     const synced = this.reporter.synced({
       generation: ++this.generation,
       protocol,
+      hasStockMember,
       reason: 'the group is rebalancing',
       stableAt,
       noticedAt,

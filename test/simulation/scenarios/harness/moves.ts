@@ -1,6 +1,5 @@
 // Checks that the moves in the log and in the metrics are the changes of owner at the coordinator.
 import type { RebalanceMetrics } from '../../../../src'
-import { stockName } from '../../../../src/protocol'
 import { partitionsOf } from '../../kafka/protocol'
 import type { GroupMember } from '../../kafka/roster'
 import type { Member } from './member'
@@ -32,7 +31,7 @@ export class Moves {
   private readonly topics = new Map<string | null, string[]>()
   /** For how many partitions a member could not learn the last owner. */
   private forgotten = 0
-  /** Whether the group has used a protocol that is not one of the package's, under which nobody counts moves. */
+  /** Whether the group has had a stock member, or a third-party protocol. Nobody counts moves then. */
   private hasUsedOtherAssigner = false
   private generation = -1
   private leader: Member | undefined
@@ -51,7 +50,7 @@ export class Moves {
     if (generation === this.generation) return
     const previous = this.generation
     this.generation = generation
-    this.hasUsedOtherAssigner ||= protocol === stockName || protocol === 'Foreign'
+    this.hasUsedOtherAssigner ||= protocol === 'Foreign' || all.some(({ id }) => sim.memberOf(id).isStock)
     const ownerOf = ({ id, instanceId }: GroupMember) => instanceId ?? sim.memberOf(id).name
     const leader = sim.memberOf(sim.group.leader!)
     // If the leader and all who read a topic are new, the group was empty as far as that topic is concerned.
