@@ -2,7 +2,7 @@ import type { KafkaJSConnection } from '../../kafkajs/internals'
 import { Alarm } from '../../support/alarm'
 import { remove } from '../../support/lists'
 import { Condition, now } from '../../support/timing'
-import type { Api } from '../decoding/own-requests'
+import type { Api } from '../requests/own-requests'
 import type { SilenceWatch } from './silent-connections'
 
 /** A request from its encoding until its response. Times are by `now()`. */

@@ -1,7 +1,7 @@
 import type { KafkaJSConnection } from '../../kafkajs/internals'
 import { Writer } from '../../protocol/writer'
 import { now } from '../../support/timing'
-import type { Api } from '../decoding/own-requests'
+import type { Api } from '../requests/own-requests'
 import { labelOf, type Queued, RequestQueue } from './request-queue'
 import { ResponseFrames } from './response-frames'
 import type { SilenceWatch } from './silent-connections'

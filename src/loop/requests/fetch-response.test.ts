@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
+import { isTransferable } from '../decoding/testing/transfer'
 import { readFetchResponse } from './fetch-response'
-import { isTransferable } from './testing/transfer'
 
 const Encoder = require('kafkajs/src/protocol/encoder')
 const MessageSet = require('kafkajs/src/protocol/messageSet')

@@ -1,5 +1,5 @@
 import { type FetchedPartition, noRecords } from '../../cluster/requests'
-import { batchAt } from './batch-format'
+import { batchAt } from '../decoding/batch-format'
 import { Fields } from './response-fields'
 
 /** The size and the correlation id, which precede a response's body. */
