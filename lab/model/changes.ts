@@ -3,8 +3,9 @@
 import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
 import type { Snapshot } from '../../src/tools/lab/poller'
-import { enumerate, partitionsOf } from './scenario'
+import { partitionsOf } from '../../src/tools/scenario/scenario'
 import { type Member, nameOf, ownersOf, topicsOf } from './snapshot'
+import { enumerate } from './wording'
 
 /** The member that had each partition last, even if the partition has had no owner since. */
 type LastOwners = ReadonlyMap<string, { readonly id: string; readonly name: string }>

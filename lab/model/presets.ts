@@ -1,6 +1,13 @@
 /** The presets are the built-in scenarios of the page's menu, chosen to show how the strategies differ. */
 
-import { type Action, type Consumer, deployOf, podId, type Scenario, type Topic } from './scenario'
+import {
+  type Action,
+  type Consumer,
+  deployOf,
+  podId,
+  type Scenario,
+  type Topic,
+} from '../../src/tools/scenario/scenario'
 
 interface Preset extends Scenario {
   /** The preset's name in the URL. */
@@ -52,7 +59,7 @@ export const presets: readonly Preset[] = [
     key: 'one-crashes',
     title: 'One of three crashes',
     about:
-      'When a consumer crashes, roundrobin also moves partitions between the others. sticky moves only those of the crashed one.',
+      'When a consumer crashes, kafkajs also moves partitions between the others. sticky moves only those of the crashed one.',
     start: { topics: topicsOf({ orders: 6, payments: 6 }), consumers: named('api-1 api-2 api-3') },
     steps: [all('crash', 'api-3')],
   },
@@ -95,7 +102,8 @@ export const presets: readonly Preset[] = [
   {
     key: 'own-topics',
     title: 'Different subscriptions',
-    about: 'Two of four consumers subscribe to only three of five topics. roundrobin gives 3/3/0/2, sticky 2/2/2/2.',
+    about:
+      'Two of four consumers subscribe to only three of five topics. kafkajs gives them partitions of the other two, which nobody then reads. sticky gives 2/2/2/2.',
     start: {
       topics: topicsOf({ t1: 2, t2: 1, t3: 2, t4: 1, t5: 2 }),
       consumers: [{ id: 'c1' }, { id: 'c2', topics: fewer }, { id: 'c3', topics: fewer }],
@@ -105,8 +113,7 @@ export const presets: readonly Preset[] = [
   {
     key: 'racks',
     title: 'Three racks',
-    about:
-      'Consumers get partitions with a replica in their rack, if balance allows (KIP-881). roundrobin ignores racks.',
+    about: 'Consumers get partitions with a replica in their rack, if balance allows (KIP-881). kafkajs ignores racks.',
     start: {
       topics: [{ topic: 'orders', partitions: 9, racks: ['r1', 'r2', 'r3'] }],
       consumers: ['r2', 'r3', 'r1'].map((rackId, i) => ({ id: `c${i + 1}`, rackId })),

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
+import type { Scenario, Step } from '../../src/tools/scenario/scenario'
 import { presets } from './presets'
 import { reasonsOf } from './reasons'
-import type { Scenario, Step } from './scenario'
 import { simulate, totalOf } from './simulate'
 
 const runOf = (scenario: Scenario, name: string) => simulate(scenario).find(({ setup }) => setup.name === name)!
@@ -42,7 +42,7 @@ test.each<[string, Step]>([
 test('a strategy that moves less than the least possible by ignoring racks is told apart from an uneven one', () => {
   const topics = [{ topic: 't', partitions: 2, racks: ['r1', 'r2'] }]
   const consumers = ['r2', 'r1'].map((rackId, i) => ({ id: `c${i}`, rackId }))
-  const run = runOf({ start: { topics, consumers }, steps: [[]] }, 'roundrobin')
+  const run = runOf({ start: { topics, consumers }, steps: [[]] }, 'kafkajs')
   expect([totalOf(run.outcomes), run.shortfall]).toMatchObject([{ moved: 0, least: 2 }, 'racks'])
   expect(runOf(presets.find(({ key }) => key === 'idle')!, 'range').shortfall).toBe('uneven')
 })

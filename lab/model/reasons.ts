@@ -1,6 +1,6 @@
 /** Says why the partitions of a scenario's step have moved. */
 
-import { type Action, partitionsOf, type Scenario, servicesOf } from './scenario'
+import { type Action, partitionsOf, type Scenario, servicesOf } from '../../src/tools/scenario/scenario'
 import type { Run } from './simulate'
 
 const departures: Partial<Record<Action['do'], string>> = {

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { expect, test } from '@jest/globals'
+import { deployOf, podId, type Scenario, servicesOf } from '../../src/tools/scenario/scenario'
 import { presets } from './presets'
-import { deployOf, nextNames, podId, type Scenario, servicesOf } from './scenario'
 import { countsOf, type Run, simulate, totalOf } from './simulate'
+import { nextNames, parseTopics } from './wording'
 
 const presetOf = (key: string) => presets.find(preset => preset.key === key)!
 const runOf = (scenario: Scenario, name: string) => simulate(scenario).find(({ setup }) => setup.name === name)!
@@ -11,7 +12,7 @@ test.each([
   ['there-and-back', 'sticky', [4, 4, 4], { moved: 8, least: 8, stopped: 24, peak: 6 }],
   ['fleet', 'cooperative-sticky', [18, 18, 18, 18], { moved: 54, least: 54, stopped: 54 }],
   ['idle', 'range', [3, 3, 0, 0, 0, 0, 0, 0, 0, 3], { moved: 6, least: 8 }],
-  ['own-topics', 'roundrobin', [3, 3, 0, 2], { moved: 6, least: 2 }],
+  ['own-topics', 'kafkajs', [2, 1, 1, 2], { moved: 4 }],
   ['own-topics', 'sticky', [2, 2, 2, 2], { moved: 2, least: 2 }],
   ['deploy-surge', 'cooperative-sticky', Array(8).fill(9), { moved: 128, least: 72 }],
   ['deploy-no-surge', 'cooperative-sticky', Array(8).fill(9), { moved: 144, least: 72 }],
@@ -23,7 +24,7 @@ test.each([
 
 test.each(['deploy', 'deploy-surge', 'deploy-no-surge'])('with hand-overs, %s moves each partition once', key => {
   const { outcomes } = runOf(presetOf(key), 'hand-over')
-  expect(totalOf(outcomes)).toEqual({ moved: 72, least: 72, stopped: 72, peak: 9 })
+  expect(totalOf(outcomes)).toEqual({ moved: 72, least: 72, evening: 0, stopped: 72, peak: 9 })
   expect(outcomes.map(({ owners }) => owners.size)).toEqual(outcomes.map(() => 72))
   expect(outcomes.at(-1)!.members.map(({ version }) => version)).toEqual(Array(8).fill('v2'))
 })
@@ -34,6 +35,47 @@ test.each(presets.slice(3))('two deploys after $key move each partition twice', 
   const { outcomes } = runOf({ start, steps }, 'hand-over')
   const partitions = outcomes.at(-1)!.owners.size
   expect(totalOf(outcomes.slice(given.length + 1))).toMatchObject({ moved: 2 * partitions, least: 2 * partitions })
+})
+
+const own = (topics: string, count: number, ...steps: Scenario['steps']): Scenario => ({
+  start: { topics: parseTopics(topics), consumers: Array.from({ length: count }, (_, i) => ({ id: podId(i, 1) })) },
+  steps,
+})
+const join = { do: 'join', consumer: { id: 'c1' } } as const
+const crash = { do: 'crash', consumer: { id: podId(0, 1) } } as const
+const grow = (topic: string, partitions: number) => ({ do: 'grow', topic: { topic, partitions } }) as const
+
+test('kafkajs keeps the order of the topics, and leaves partitions unread if subscriptions differ', () => {
+  const { owners } = runOf(own('orders=1 audit=1', 2), 'kafkajs').outcomes[0]!
+  expect([owners.get('orders-0'), owners.get('audit-0')]).toEqual([podId(0, 1), podId(1, 1)].sort())
+  expect(runOf(presetOf('own-topics'), 'kafkajs').shortfall).toBe('unread')
+})
+
+test.each<[string, Scenario, number, number, number]>([
+  ['a new topic', own('a=4', 2, [grow('b', 6)]), 0, 4, 0],
+  ['new partitions', own('a=4', 2, [grow('a', 6)]), 0, 4, 0],
+  ['a new topic and a crash', own('a=4', 2, [grow('b', 6), crash]), 2, 4, 2],
+  ['a topic that is created again', own('a=4', 2, [{ ...grow('a', 4), do: 'delete' }], [grow('a', 4)]), 0, 0, 0],
+  ['the first consumer', own('a=4', 0, [join]), 0, 0, 0],
+  ['the crash of the only consumer', own('a=4', 1, [crash]), 0, 4, 4],
+  ['a consumer after that', own('a=4', 1, [crash], [join]), 4, 4, 4],
+  [
+    'a topic that loses its last reader',
+    own('a=4 b=2', 1, [{ do: 'subscribe', consumer: { ...crash.consumer, topics: ['a'] } }]),
+    0,
+    6,
+    2,
+  ],
+])('a first assignment is no move, and what loses its owner stops: %s', (_, scenario, moved, eager, cooperative) => {
+  expect(totalOf(runOf(scenario, 'sticky').outcomes)).toMatchObject({ moved, least: moved, stopped: eager })
+  const totals = totalOf(runOf(scenario, 'cooperative-sticky').outcomes)
+  expect(totals).toMatchObject({ moved, least: moved, stopped: cooperative })
+})
+
+test('a move that only evens out topics is not part of the least possible', () => {
+  const totalsOf = (name: string) => totalOf(runOf(own('a=4 b=4 c=6', 5, [join]), name).outcomes)
+  expect(totalsOf('sticky')).toMatchObject({ moved: 3, least: 2, evening: 1 })
+  expect(totalsOf('kafka-sticky')).toMatchObject({ moved: 2, least: 2, evening: 0 })
 })
 
 test('an edit in the middle of a deploy ends all waits', () => {

@@ -2,7 +2,7 @@
 
 import { namesOf } from '../../src/planner/partition-lists'
 import type { Snapshot } from '../../src/tools/lab/poller'
-import type { Scenario, Topic } from './scenario'
+import type { Scenario, Topic } from '../../src/tools/scenario/scenario'
 
 export type Member = Snapshot['members'][number]
 

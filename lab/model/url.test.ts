@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
 import { expect, test } from '@jest/globals'
+import { deployTo } from '../../src/tools/scenario/scenario'
 import { presets } from './presets'
 import releasedUrls from './released-urls.json'
-import { deployTo, describeStep } from './scenario'
 import { simulate } from './simulate'
 import { decode, encode } from './url'
+import { describeStep } from './wording'
 
 test.each([...presets])('preset $key can be opened by its key, and stored as a custom scenario', preset => {
   expect(decode(`#preset=${preset.key}`).scenario).toBe(preset)

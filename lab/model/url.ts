@@ -1,8 +1,8 @@
 /** Puts the scenario in the URL to share it: `#preset=KEY&step=N` if built in, else `#group=BASE64_JSON&step=N`. */
 
 import { integer, isObject, listOf, objectOf, optional, type Reader, text, wordOf } from '../../src/tools/fields'
+import { type Action, type Scenario, servicesOf } from '../../src/tools/scenario/scenario'
 import { presets } from './presets'
-import { type Action, type Scenario, servicesOf } from './scenario'
 
 /** What the page shows: a scenario, and the number of the current step in it. Step 0 is the start. */
 export interface Position {

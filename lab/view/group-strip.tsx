@@ -2,8 +2,9 @@
 
 import type { ComponentChildren, ComponentProps } from 'preact'
 import { useState } from 'preact/hooks'
-import { type Consumer, deployOf, nextNames, parseTopics, podId, type Topic } from '../model/scenario'
+import { type Consumer, deployOf, podId, type Topic } from '../../src/tools/scenario/scenario'
 import { limits } from '../model/url'
+import { nextNames, parseTopics } from '../model/wording'
 import { Button } from './controls'
 import { heirs } from './focus'
 import { Note } from './note'

@@ -3,8 +3,8 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { groupBy } from '../../src/support/lists'
-import { partitionsOf, type Topic } from '../model/scenario'
-import type { Owners } from '../model/simulate'
+import type { Owners } from '../../src/tools/scenario/play'
+import { partitionsOf, type Topic } from '../../src/tools/scenario/scenario'
 import { heirs } from './focus'
 import { moveFocus, Reason } from './reason'
 

@@ -1,7 +1,8 @@
 /** A bar table that shows, for each strategy, how many partitions moved and how many paused in the whole scenario. */
 
-import { enumerate } from '../model/scenario'
-import { type Shortfall, totalOf } from '../model/simulate'
+import { partitionsOf } from '../../src/tools/scenario/scenario'
+import { type Outcome, type Shortfall, totalOf } from '../model/simulate'
+import { enumerate } from '../model/wording'
 import { runs, state } from './state'
 
 /** kafkajs' default `sessionTimeout`, in seconds. The partitions of a crashed consumer wait that long for a rebalance. */
@@ -9,6 +10,7 @@ const sessionTimeout = 30
 
 /** How a figure can be below the least possible: a word beside the figure, and a sentence below the table. */
 const shortfalls: Record<Shortfall, { word: string; why: string }> = {
+  unread: { word: 'some unread', why: 'some partitions go to consumers that do not subscribe to them, or to none' },
   uneven: { word: 'but uneven', why: 'some consumers end up with more partitions than they need to have' },
   racks: { word: 'but off rack', why: 'more partitions than necessary end up in a rack without a replica' },
   unfinished: { word: 'unfinished', why: 'a deploy is cut short while pods still wait to hand over or to take over' },
@@ -17,7 +19,8 @@ const shortfalls: Record<Shortfall, { word: string; why: string }> = {
 export function Scores() {
   const rows = runs.map(run => {
     const total = totalOf(run.outcomes)
-    return { ...run, ...total, shortfall: total.moved < total.least ? run.shortfall : undefined }
+    const matters = total.moved < total.least || run.shortfall === 'unread'
+    return { ...run, ...total, shortfall: matters ? run.shortfall : undefined }
   })
   // Of equals, the last is marked. A strategy that saves moves by achieving less does not compete.
   const best = rows
@@ -32,6 +35,9 @@ export function Scores() {
     minima.size === 1
       ? `least possible: ${[...minima]}`
       : '“too many”: above the least possible from that strategy’s own previous assignments'
+  const evenNames = enumerate(
+    rows.flatMap(({ setup, moved, least, evening }) => (moved > least && evening > 0 ? setup.name : [])),
+  )
   const hasCrash = state.scenario.steps.flat().some(action => action.do === 'crash')
   const noticedAfter = hasCrash ? sessionTimeout : 0
   return (
@@ -48,7 +54,7 @@ export function Scores() {
           </tr>
         </thead>
         <tbody>
-          {rows.map(({ setup, refusal, moved, least, stopped, peak, shortfall }) => (
+          {rows.map(({ setup, refusal, outcomes, moved, least, evening, stopped, peak, shortfall }) => (
             <tr key={setup.name} class={setup === best?.setup ? 'best' : undefined}>
               <th scope="row">
                 {setup.name} <small class="wide-only">{setup.subtitle}</small>
@@ -60,10 +66,13 @@ export function Scores() {
               ) : (
                 <>
                   <Score total={moved} least={least} most={mostMoved}>
-                    {shortfall ? shortfalls[shortfall].word : moved > least && `${moved - least} too many`}
+                    {shortfall ? shortfalls[shortfall].word : excessText(moved - least, evening)}
                   </Score>
                   <Score total={stopped} least={least} most={mostStopped}>
-                    {stopped > 0 && `for up to ${noticedAfter + (setup.strategy === 'cooperative-sticky' ? 1 : 3)} s`}
+                    {stopped > 0 &&
+                      (outcomes.some(dropsPartitions)
+                        ? 'until assigned'
+                        : `for up to ${noticedAfter + (setup.strategy === 'cooperative-sticky' ? 1 : 3)} s`)}
                   </Score>
                   <td class="wide-only">
                     <b>{peak}</b>
@@ -79,15 +88,31 @@ export function Scores() {
         return (
           names && (
             <p key={kind} class="faint">
-              The least possible is what it takes to complete each change with the best assignment. With {names}, fewer
-              partitions move because {why}.
+              {kind === 'unread'
+                ? `With ${names}, ${why}. Nobody reads them.`
+                : `${yardstickText} With ${names}, fewer partitions move because ${why}.`}
             </p>
           )
         )
       })}
+      {evenNames && (
+        <p class="faint">
+          With {evenNames}, further moves spread each topic evenly over the consumers. The option evenTopics: false
+          saves them.
+        </p>
+      )}
     </section>
   )
 }
+
+const yardstickText = 'The least possible is what it takes to complete each change with the best assignment.'
+
+const excessText = (excess: number, evening: number) =>
+  excess > evening ? `${excess - evening} too many` : excess > 0 && `${excess} for even topics`
+
+/** Whether a partition that still exists loses its owner, and gets no other. */
+const dropsPartitions = ({ service, before, owners }: Outcome) =>
+  partitionsOf(service.topics).some(({ name }) => before.has(name) && !owners.has(name))
 
 type ScoreProps = Record<'total' | 'least' | 'most', number> & { children: string | false }
 

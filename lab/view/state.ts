@@ -1,8 +1,9 @@
 /** The state of the page that compares strategies, and what changes it: going to a step, playback and editing. */
 
-import { describeStep, type Scenario, type Service, type Step, servicesOf } from '../model/scenario'
+import { type Scenario, type Service, type Step, servicesOf } from '../../src/tools/scenario/scenario'
 import { type Run, simulate } from '../model/simulate'
 import { checkSize, decode, encode, type Position } from '../model/url'
+import { describeStep } from '../model/wording'
 import { reducedMotion } from './draw'
 
 interface State extends Position {

@@ -1,19 +1,21 @@
-/** The strategies that the tools offer: the planner's, and a model of Kafka's sticky assignor to compare them with. */
+/** The strategies that the tools offer: the planner's, and models of other assignors to compare them with. */
 import { isSticky, plan, planBy } from '../planner'
-import type { Plan, PlanRequest } from '../planner/types'
+import type { Plan } from '../planner/types'
 import { runAtOnce } from '../planner/work'
 import { kafkaSticky } from './kafka-sticky'
+import { type KafkaJSRequest, planAsKafkaJS } from './kafkajs-round-robin'
 
-export const strategies = ['range', 'roundrobin', 'kafka-sticky', 'sticky', 'cooperative-sticky'] as const
+export const strategies = ['kafkajs', 'range', 'roundrobin', 'kafka-sticky', 'sticky', 'cooperative-sticky'] as const
 
 export type ToolStrategy = (typeof strategies)[number]
 
-export interface ToolRequest extends Omit<PlanRequest, 'strategy'> {
+export interface ToolRequest extends KafkaJSRequest {
   readonly strategy: ToolStrategy
 }
 
 /** @throws StickyAssignorError if the strategy is `kafka-sticky` and its model does not describe the group. */
 export function planAny({ strategy, ...group }: ToolRequest): Plan {
+  if (strategy === 'kafkajs') return planAsKafkaJS(group)
   if (strategy !== 'kafka-sticky') return plan({ ...group, strategy })
   return runAtOnce(planBy({ ...group, strategy }, kafkaSticky))
 }
@@ -30,4 +32,11 @@ export function fewestMoves(request: ToolRequest, { report }: Plan): number {
   return report.spread.proven || report.handOver
     ? report.minimumMoves
     : plan({ ...request, strategy: 'sticky', evenTopics }).report.moved
+}
+
+/** How many of the `fewestMoves` the request would not need with `evenTopics: false`. */
+export function movesForEvenTopics(request: ToolRequest, fewest: number): number {
+  const { strategy, topics, evenTopics = true } = request
+  if (!isSticky(strategy) || !evenTopics || Object.keys(topics).length < 2) return 0
+  return Math.max(0, fewest - plan({ ...request, strategy: 'sticky', evenTopics: false }).report.moved)
 }

@@ -2,8 +2,8 @@
 
 import { expect, test } from '@jest/globals'
 import releasedUrls from '../../../lab/model/released-urls.json'
-import { podId } from '../../../lab/model/scenario'
 import { planFromJson } from '../../../src/tools/plan/plan-request'
+import { podId } from '../../../src/tools/scenario/scenario'
 import { board, figuresOn, open, ownersOn, page, screenshot } from './browser'
 import { button, click, field, fill, note, press, steps } from './controls'
 
@@ -14,7 +14,7 @@ test('the first view compares a whole deploy, and its steps show who waits, warm
   await open('')
   await page.getByText('least possible: 72').waitFor()
   const totals = (name: string) => page.locator('tr', { hasText: name }).locator('b').allTextContents()
-  expect(await totals('kafkajs’ default')).toEqual(['316', '360', '12'])
+  expect(await totals('default round robin')).toEqual(['316', '360', '12'])
   expect(await totals('hand-over')).toEqual(['72', '72', '9'])
   await page.setViewportSize({ width: 1280, height: 650 })
   const legend = await page.getByText('just moved').boundingBox()

@@ -11,14 +11,14 @@ describe.each(screens)('on a %s', screen => {
 
   test('a click or a tap on a partition says why it moved, on every board', async () => {
     await open('#preset=one-crashes', { screen })
-    for (const name of ['roundrobin', 'range', 'kafka-sticky', 'sticky', 'cooperative-sticky']) {
+    for (const name of ['kafkajs', 'range', 'kafka-sticky', 'sticky', 'cooperative-sticky']) {
       await show(name)
       expect(await pick(chip(name, 'orders-5'))).toMatch(/^orders-5: api-3 → api-\d, api-3 has crashed$/)
       expect(await board(name).textContent()).not.toContain('nobody')
     }
     await screenshot(`reason-${screen}`)
-    await show('roundrobin')
-    expect(await pick(chip('roundrobin', 'orders-3'))).toContain('api-1 → api-2, roundrobin deals all partitions')
+    await show('kafkajs')
+    expect(await pick(chip('kafkajs', 'orders-3'))).toContain('api-1 → api-2, kafkajs deals all partitions')
     await show('range')
     expect(await pick(chip('range', 'payments-2'))).toContain('api-2 → api-1, range splits the topic anew')
     expect(await pick(chip('range', 'payments-0'))).toBe('payments-0: stays with api-1')

@@ -135,6 +135,8 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
     specs: Object.fromEntries(
       topics.flatMap(({ topic, count, racks }) => (count > 0 ? [[topic, racks || count]] : [])),
     ),
+    /** The partition ids of the topics that the broker does not list in ascending order, as with ZooKeeper. */
+    partitionOrder: partitionOrderOf(response),
     /**
      * By topic, the lag of each partition, or null if the partition has no committed offset. Omits the topics whose
      * offsets cannot be read.
@@ -142,6 +144,13 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
     lags,
     notes,
   }
+}
+
+function partitionOrderOf(metadata: MetadataResponse | undefined): Record<string, number[]> | undefined {
+  const unordered = (metadata?.topicMetadata ?? [])
+    .map(({ topic, partitionMetadata }) => [topic, partitionMetadata.map(each => each.partitionId)] as const)
+    .filter(([, ids]) => ids.some((id, i) => id !== i))
+  return unordered.length > 0 ? Object.fromEntries(unordered) : undefined
 }
 
 /** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust memory. */

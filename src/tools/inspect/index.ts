@@ -9,11 +9,13 @@ import { errorName } from '../error-names'
 import { isObject } from '../fields'
 import { readInputFile } from '../input'
 import { maxRequestBytes, parseRequest } from '../plan/parse-request'
-import { formatVersion, readRequest } from '../plan/read-request'
+import { readRequest } from '../plan/read-request'
 import { strategies } from '../strategies'
+import { limitsOf, predictDeploy } from './deploy'
 import { type Report, reportOn } from './report'
+import { requestOf, strategyOf } from './request'
 import { renderText } from './text'
-import { changesOf, currentMembers, joinedMembers, whatIf } from './what-if'
+import { changesOf, whatIf } from './what-if'
 
 const help = `Usage: kafkajs-sticky-assignor inspect --brokers host:port,… --group ID [options]
        kafkajs-sticky-assignor inspect --replay FILE [options]
@@ -25,11 +27,17 @@ Predict a rebalance, without changing the group:
   --add N[=topic,…]         N members join, by default with the most common subscription; repeatable
   --remove MEMBER           the member with this id leaves; a prefix will do if only one id has it; repeatable
   --partitions topic=N,…    a topic grows to N partitions, or is deleted if N is 0; repeatable
-  --strategy NAME           one of ${strategies.join(', ')}; default: the
-                            group's strategy if it is one of these, otherwise cooperative-sticky
+  --strategy NAME           one of ${strategies.join(', ')};
+                            kafkajs is its default assigner, and roundrobin is Kafka's. Default: the group's strategy
+                            if it is one of these, otherwise cooperative-sticky
   --claims current|joined   start from the current assignment (default), or from the claims in the last JoinGroup
   --even-topics true|false  pass false if the group runs with evenTopics: false, to balance totals only; default: true
   --reasons                 explain each moved partition
+
+Predict a rolling deploy:
+  --deploy                  count its moves: as the group runs now, with stickyAssignor(), and with hand-overs
+  --max-surge N[%]          the Deployment's maxSurge; default: 25%
+  --max-unavailable N[%]    its maxUnavailable; default: 25%
 
 Input and output:
   --save FILE               save the group as a request for the command "plan". --strategy, --claims and --even-topics
@@ -56,6 +64,8 @@ export const inspectCommand: Command = {
   },
 }
 
+const detailFlags = { 'max-surge': 'deploy', 'max-unavailable': 'deploy' } as const
+
 type Flags = ReturnType<typeof readFlags>
 
 function readFlags(args: string[]) {
@@ -68,14 +78,23 @@ function readFlags(args: string[]) {
     claims: { type: 'string' },
     'even-topics': { type: 'string' },
     reasons: { type: 'boolean', default: false },
+    deploy: { type: 'boolean', default: false },
+    'max-surge': { type: 'string' },
+    'max-unavailable': { type: 'string' },
     save: { type: 'string' },
     replay: { type: 'string' },
     format: { type: 'string', default: 'text' },
   })
   const { strategy, claims, format, 'even-topics': even } = values
+  const changes = changesOf(values)
+  const hasChanges = changes.add.length + changes.remove.length + changes.partitions.size > 0
+  for (const [flag, needed] of Object.entries(detailFlags))
+    if (flag in values && !values[needed]) throw new UsageError(`--${flag} needs --${needed}`)
   return {
     ...values,
-    changes: changesOf(values),
+    changes,
+    wantsPlan: hasChanges || values.reasons || (!values.deploy && (strategy !== undefined || claims === 'joined')),
+    limits: limitsOf(values),
     strategy: strategy === undefined ? undefined : oneOf('--strategy', strategies, strategy),
     claims: claims === undefined ? undefined : oneOf('--claims', ['current', 'joined'], claims),
     evenTopics: even === undefined ? undefined : oneOf('--even-topics', ['true', 'false'], even) === 'true',
@@ -84,27 +103,26 @@ function readFlags(args: string[]) {
 }
 
 async function inspect(flags: Flags): Promise<Report> {
-  const { changes, strategy, claims, evenTopics, reasons, save } = flags
+  const { changes, wantsPlan, evenTopics, reasons, save } = flags
   const connection = new GroupConnection(await connectionSettings(flags))
   const named = [...changes.add.flatMap(({ topics }) => topics ?? []), ...changes.partitions.keys()]
   const group = await readGroup(connection, named).finally(() => connection.close())
-  const hasChanges = changes.add.length + changes.remove.length + changes.partitions.size > 0
-  const wantsPlan = hasChanges || strategy !== undefined || claims === 'joined' || reasons
-  if (!wantsPlan && save === undefined) return { group: reportOn(group, evenTopics), whatIf: null }
+  const report = { group: reportOn(group, evenTopics), whatIf: null, deploy: null }
+  if (!wantsPlan && !flags.deploy && save === undefined) return report
   const advice = 'perhaps waiting for running handlers: try again, or raise --timeout'
   if (!['Stable', 'Empty'].includes(group.state))
     throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}), ${advice}`)
-  // Without --strategy, the prediction uses the group's own assignor if the planner has it, or else cooperative-sticky.
-  const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
-  const members = claims === 'joined' ? joinedMembers(group.members) : currentMembers(group.members)
-  const request = { formatVersion, strategy: planned, topics: group.specs, members, evenTopics }
+  const request = requestOf(group, flags)
   if (save !== undefined)
     await writeFile(save, `${JSON.stringify(request)}\n`).catch(error => {
       throw new CommandError('STICKY_ERR_FILE', `--save: cannot write the file: ${errorName(error)}`)
     })
+  const read = readRequest({ ...request, reasons })
+  const isModelled = (flags.strategy ?? strategyOf(group)) !== undefined
   return {
-    group: reportOn(group, evenTopics),
-    whatIf: wantsPlan ? whatIf(readRequest({ ...request, reasons }), changes) : null,
+    ...report,
+    whatIf: wantsPlan ? whatIf(read, changes) : null,
+    deploy: flags.deploy ? predictDeploy(read, flags.limits, isModelled) : null,
   }
 }
 
@@ -113,6 +131,10 @@ async function replay({ changes, strategy, evenTopics, reasons, ...flags }: Flag
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
   const saved = parseRequest(await readInputFile(file, '--replay', maxRequestBytes))
   const overrides = { reasons, ...(strategy && { strategy }), ...(evenTopics !== undefined && { evenTopics }) }
-  const request = isObject(saved) ? { ...saved, ...overrides } : saved
-  return { group: null, whatIf: whatIf(readRequest(request), changes) }
+  const request = readRequest(isObject(saved) ? { ...saved, ...overrides } : saved)
+  return {
+    group: null,
+    whatIf: flags.wantsPlan || !flags.deploy ? whatIf(request, changes) : null,
+    deploy: flags.deploy ? predictDeploy(request, flags.limits, true) : null,
+  }
 }

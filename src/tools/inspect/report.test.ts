@@ -160,7 +160,7 @@ test('notes a stock kafkajs group and a malformed assignment, but not an empty o
   fakeCluster({ t: 1 }, groupOf({ a: sent(''), b: sent('0003 7fffffff') }, 'RoundRobinAssigner'))
   expect((await inspectJson()).group!.notes).toEqual([
     'the assignment of b cannot be read: partitions at byte 2: its count or length is larger than the bytes left',
-    'this protocol stops the whole group at each rebalance; predictions use cooperative-sticky instead',
+    'this protocol stops the whole group at each rebalance; --deploy shows what this package would save',
   ])
 })
 
@@ -176,6 +176,11 @@ test('names uneven topics although the totals are even', async () => {
   expect(text).toContain('not optimal: 2 moves would give 4 partitions and even topics\n')
   expect(text).toContain('Uneven      topic t: 1 to 3 partitions per member\n')
   expect(text).toContain('evens out u\n')
+})
+
+test('tells the moves for even topics from those for the balance', async () => {
+  fakeCluster({ t: 4, u: 4 }, lopsided())
+  expect(await textOf('--reasons')).toContain('the minimum for the best balance is 0, and even topics take 2 more;')
 })
 
 test('names a topic that is uneven between racks', async () => {

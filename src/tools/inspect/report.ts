@@ -5,6 +5,7 @@ import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
 import { maxOf, minOf } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
+import type { Deploy } from './deploy'
 import { surplusOf } from './surplus'
 import type { WhatIf } from './what-if'
 
@@ -14,6 +15,8 @@ export interface Report {
   readonly group: GroupReport | null
   /** The predicted rebalance. Null if no flag, such as `--add`, asked for a prediction. */
   readonly whatIf: WhatIf | null
+  /** The predicted rolling deploy. Null without `--deploy`. */
+  readonly deploy: Deploy | null
 }
 
 export type GroupReport = ReturnType<typeof reportOn>
@@ -132,7 +135,7 @@ function notesOn({ state, protocol, members }: LiveGroup): string[] {
       : [],
   )
   if (protocol === stockName)
-    notes.push('this protocol stops the whole group at each rebalance; predictions use cooperative-sticky instead')
+    notes.push('this protocol stops the whole group at each rebalance; --deploy shows what this package would save')
   else if (members.length > 0 && !strategies.some(each => each === protocol))
     notes.push(`the strategy ${protocol} is not supported; predictions use cooperative-sticky instead`)
   return notes

@@ -2,13 +2,17 @@ import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import { counted, describePartitions } from '../../report/wording'
 import { maxOf } from '../../support/lists'
 import { printable } from '../../support/printable'
+import { unreadReason } from '../kafkajs-round-robin'
+import type { Deploy } from './deploy'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { Surplus } from './surplus'
 import type { WhatIf } from './what-if'
 
 /** Renders the report for a terminal, with control characters in names escaped. */
-export function renderText({ group, whatIf }: Report): string {
-  const parts = [...(group ? groupLines(group) : []), ...(whatIf ? whatIfLines(whatIf) : [])]
+export function renderText({ group, whatIf, deploy }: Report): string {
+  const parts = [group && groupLines(group), whatIf && whatIfLines(whatIf), deploy && deployLines(deploy)].flatMap(
+    lines => (lines ? [...lines, ''] : []),
+  )
   return `${parts.map(printable).join('\n').trimEnd()}\n`
 }
 
@@ -31,7 +35,6 @@ function groupLines(group: GroupReport): string[] {
     '',
     ...members.flatMap(member => [member.memberId, ...fields(memberFields(member, verdict !== null), '  '), '']),
     ...fields({ ...(verdict && verdictFields(verdict, group)), Lag: lagText(lag), Note: notes }),
-    '',
   ]
 }
 
@@ -107,11 +110,12 @@ function surplusText(surplus: Surplus | null): string | null {
   return `at least ${idle} of ${counted(members, 'member')}: there are more members than partitions of ${where}`
 }
 
-function whatIfLines({ changes, answer, surplus, members }: WhatIf): string[] {
+function whatIfLines({ changes, answer, unread, evening, surplus, members }: WhatIf): string[] {
   const { strategy, kept, moved, minimumMoves, balance, withheld, rejectedClaims } = answer
   const waiting = Object.values(withheld).reduce((sum, each) => sum + sizeOf(each), 0)
   const deferred = answer.handOver?.deferred ?? 0
   const moves = `${moved + waiting + deferred} of ${counted(kept + moved + waiting, 'partition')}`
+  const minimum = evening > 0 ? `${minimumMoves - evening}, and even topics take ${evening} more` : minimumMoves
   const ids = members.map(({ memberId }) => printable(memberId))
   const width = maxOf(
     ids.map(id => id.length),
@@ -120,7 +124,8 @@ function whatIfLines({ changes, answer, surplus, members }: WhatIf): string[] {
   const lines = [
     `What if ${changes.join(', ') || 'the group rebalances as it is'}? With ${strategy}:`,
     ...fields({
-      Moves: `${moves}; the minimum for the best balance is ${minimumMoves}; ${kept - deferred} stay`,
+      Moves: `${moves}; the minimum for the best balance is ${minimum}; ${kept - deferred} stay`,
+      Unread: unread > 0 && `${counted(unread, 'partition')}: ${unreadReason}`,
       Balance: `${range(balance)} per member`,
       Idle: surplusText(surplus),
       'Hand-over': deferred > 0 && `${deferred} of the moves wait until the next owner is ready`,
@@ -142,6 +147,27 @@ function moveText({ before, after, gains, givesUp }: WhatIf['members'][number]):
   const change = `${sizeOf(before)} → ${sizeOf(after)}`.padEnd(9)
   const parts = Object.entries({ 'gives up': givesUp, gets: gains }).filter(([, all]) => sizeOf(all) > 0)
   return `${change}  ${parts.map(([verb, all]) => `${verb} ${describePartitions(all)}`).join('; ') || 'stays as it is'}`
+}
+
+function deployLines({ pods, partitions, maxSurge, maxUnavailable, strategy, ...deploy }: Deploy): string[] {
+  const own = strategy === 'cooperative-sticky' ? `${strategy}, without handOver()` : strategy
+  const ways = {
+    [deploy.now ? `as it runs now (${own})` : 'as it runs now']: deploy.now,
+    'with stickyAssignor()': deploy.sticky,
+    'with cooperativeStickyAssignor() and handOver()': deploy.handOver,
+  }
+  const row = (moved: unknown, stopped: unknown, way: string) =>
+    `${`${moved}`.padStart(9)}${`${stopped}`.padStart(9)}  ${way}`
+  const size = `${counted(pods, 'pod')} with ${counted(partitions, 'partition')}`
+  return [
+    `A rolling deploy of ${size}, with maxSurge ${maxSurge} and maxUnavailable ${maxUnavailable}:`,
+    row('moves', 'pauses', '').trimEnd(),
+    ...Object.entries(ways).map(([way, total]) =>
+      total ? row(total.moved, total.stopped, way) : row('?', '?', `${way}: there is no model of its strategy`),
+    ),
+    'Both count partitions. Without hand-overs, they vary with the new member ids and the order of starts and stops.',
+    ...(deploy.hasStaticMembers ? ['A static member that returns within its session timeout moves nothing.'] : []),
+  ]
 }
 
 const range = ({ min, max }: { min: number; max: number }) =>

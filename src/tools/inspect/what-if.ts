@@ -1,13 +1,14 @@
 import { listsOf } from '../../planner/input/claims'
+import { numberGroup } from '../../planner/input/numbered-group'
 import { namesOf, partitionsByTopic, subtract } from '../../planner/partition-lists'
 import type { ClaimedPartitions, PlanMember } from '../../planner/types'
 import { canonicalPartitions, canonicalTopics } from '../../protocol/canonical'
 import { counted } from '../../report/wording'
 import { groupBy } from '../../support/lists'
-import type { LiveMember } from '../cluster/live-group'
 import { InputError, invalidFlag, matchFlag } from '../command'
 import { type PlanAnswer, responseTo } from '../plan/plan-request'
 import { checkPartitionCount, type DryRunRequest } from '../plan/read-request'
+import { movesForEvenTopics } from '../strategies'
 import { surplusOf } from './surplus'
 
 /** Reads hypothetical changes to a group from their flags. */
@@ -73,6 +74,10 @@ export function whatIf(request: DryRunRequest, { add, remove, partitions }: Retu
   return {
     changes,
     answer,
+    /** How many subscribed partitions nobody would read. */
+    unread: changed.strategy === 'kafkajs' ? numberGroup(changed).start.at(-1)! - answer.kept - answer.moved : 0,
+    /** How many of the `minimumMoves` only spread topics evenly. */
+    evening: answer.handOver ? 0 : movesForEvenTopics(changed, answer.minimumMoves),
     surplus: answer.balance.min === 0 ? surplusOf(changed) : null,
     members: members.map(member => moveOf(member, !taken.has(member.memberId), answer)),
   }
@@ -133,47 +138,3 @@ function commonTopics(members: readonly PlanMember[]): readonly string[] {
   if (!common) throw impossible('there is no subscription to copy: name the topics with --add N=topic,…')
   return common[0].split('\n')
 }
-
-/** The members in the group's next rebalance, as in a `plan` request. Each is taken to own its current assignment. */
-export function currentMembers(members: readonly LiveMember[]): PlanMember[] {
-  // DescribeGroups does not return the group's generation. Each subscription has the generation from before the
-  // member's last join, so the current generation is taken to be the highest of those plus one.
-  const earlier = members.flatMap(({ subscription, claims }) => [subscription.generationId, claims.generation])
-  const known = earlier.filter(each => each !== null)
-  const generation = known.length === 0 ? null : known.reduce((a, b) => Math.max(a, b)) + 1
-  return members.map(member => {
-    const { memberId, instanceId, subscription, claims, assignment } = member
-    // If the leader could not read a member's owned partitions in the last JoinGroup, it probably cannot in the next.
-    const ownsNothing = claims.problem && !claims.problem.field.startsWith('extension')
-    return {
-      memberId,
-      instanceId,
-      topics: subscription.topics,
-      owned: ownsNothing ? {} : partitionsByTopic(assignment.partitions),
-      generation: ownsNothing ? null : generation,
-      rackId: subscription.rackId || null,
-      coPartitioned: claims.coPartitioned,
-      ...handOverFields(member),
-    }
-  })
-}
-
-/**
- * Predicts the hand-over fields that the member would send in a JoinGroup now. They are the fields of its last
- * JoinGroup, updated with the assignment that it got from the leader.
- */
-function handOverFields({ claims, assignment: { extension } }: LiveMember): Partial<PlanMember> {
-  const { version, leaving, waitingSince, warmsUp } = claims
-  if (leaving === undefined) return {}
-  const incoming = canonicalPartitions(
-    extension?.incoming.map(({ topic, partitions }) => ({ topic, partitions })) ?? [],
-  )
-  const ready = subtract(claims.incoming ?? [], claims.warming ?? [])
-  const waiting = claims.waiting && (extension?.waiting || incoming.length > 0)
-  const warming = warmsUp ? subtract(incoming, ready) : []
-  return { version, waiting, leaving, waitingSince, warmsUp, incoming, warming }
-}
-
-/** The members in the group's last rebalance, with the bytes that they sent in JoinGroup. */
-export const joinedMembers = (members: readonly LiveMember[]) =>
-  members.map(({ memberId, instanceId, metadata }) => ({ memberId, instanceId, metadata: metadata.toString('base64') }))

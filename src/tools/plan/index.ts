@@ -21,8 +21,10 @@ A request:
    "members":[{"memberId":"X","topics":["orders"],"owned":{"orders":[3,4]},"generation":7,"rackId":"r1"},
               {"memberId":"Y","metadata":"AAMAAAAB..."}]}
 
-  strategy       sticky, cooperative-sticky, range, roundrobin, or kafka-sticky (a model of Kafka's own sticky
-                 assignor, only for equal subscriptions without racks or conflicting claims)
+  strategy       sticky, cooperative-sticky, range, roundrobin, kafka-sticky (a model of Kafka's own sticky
+                 assignor, only for equal subscriptions without racks or conflicting claims), or kafkajs (a model of
+                 its default assigner: the first member leads, and partitionOrder can list each topic's partition ids
+                 in the broker's order)
   topics         for each topic its partition count, or one list of replica racks for each partition
   members        each has a memberId and its topics, and optionally owned, generation, instanceId and rackId.
                  In place of topics, owned and generation, it can have metadata: the base64 of the subscription

@@ -114,7 +114,7 @@ test.each<[string, unknown[]]>([
   ['members[0].leaving', [withMember({ topics: undefined, metadata: 'AAAA', leaving: true })]],
   ['copartitioned', [request({ copartitioned: [] })]],
   ['["even-topics"]', [request({ 'even-topics': false })]],
-  ['formatVersion', [0, '1', 2].map(formatVersion => request({ formatVersion }))],
+  ['formatVersion', [0, '1', 99].map(formatVersion => request({ formatVersion }))],
   ['members[0].generation', [withMember({ generation: '7' })]],
   ['members[0].instanceId', [withMember({ instanceId: 1 })]],
   ['members[0].rackId', [withMember({ rackId: [] })]],

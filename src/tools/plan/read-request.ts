@@ -8,7 +8,7 @@ import { strategies } from '../strategies'
  * The format of the requests that `inspect --save` writes. A request without `formatVersion` has format 1. Raise it with
  * each new field, so that an older release says why it refuses the file.
  */
-export const formatVersion = 1
+export const formatVersion = 2
 
 /** The most partitions in a request. The limit only keeps a mistyped count from exhausting the memory. */
 const maxPartitions = 10_000_000
@@ -70,6 +70,7 @@ const request = json.exactly('a JSON object', {
   topics: json.recordOf('an object of topics', json.listOr(racks, count)),
   coPartitioned,
   evenTopics: flag,
+  partitionOrder: json.optional(json.recordOf('an object of topics', json.listOf('ids', json.integer('an id', 0)))),
   members: json.listOf('a list of members', member),
 })
 

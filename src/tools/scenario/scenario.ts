@@ -1,12 +1,16 @@
 /** A scenario is an imaginary consumer group as plain data: its topics and consumers, and steps that change them. */
 
-import { counted } from '../../src/report/wording'
+import type { TopicSpec } from '../../planner/types'
+import { maxOf } from '../../support/lists'
+import type { ToolRequest } from '../strategies'
 
 export interface Topic {
   readonly topic: string
   readonly partitions: number
   /** The brokers' racks, used in turn: with a and b, the even partitions are in a, and the odd ones in b. */
   readonly racks?: readonly string[] | undefined
+  /** The racks of a real topic's replicas, in place of `racks`. */
+  readonly spec?: TopicSpec | undefined
 }
 
 export interface Consumer {
@@ -24,6 +28,7 @@ export interface Consumer {
 export interface Service {
   readonly topics: readonly Topic[]
   readonly consumers: readonly Consumer[]
+  readonly options?: Omit<ToolRequest, 'strategy' | 'topics' | 'members'> | undefined
 }
 
 type ConsumerVerb = 'join' | 'leave' | 'crash' | 'subscribe' | 'start' | 'stop'
@@ -53,9 +58,11 @@ export const partitionsOf = (topics: readonly Topic[]) =>
 /** Returns the service at the start (index 0) and after each step. Throws if an action is impossible. */
 export function servicesOf({ start, steps }: Scenario): Service[] {
   const services = [start]
-  for (const step of steps) services.push(step.reduce(apply, services.at(-1)!))
+  for (const step of steps) services.push(serviceAfter(services.at(-1)!, step))
   return services
 }
+
+export const serviceAfter = (service: Service, step: Step): Service => ({ ...service, ...step.reduce(apply, service) })
 
 function apply({ topics, consumers }: Service, action: Action): Service {
   if ('topic' in action) {
@@ -77,23 +84,11 @@ function apply({ topics, consumers }: Service, action: Action): Service {
   return { topics, consumers: consumers.toSpliced(index, 1) }
 }
 
-/** Reads topics such as `orders=12 audit=3`, between spaces or commas. Throws a message for the user if it cannot. */
-export function parseTopics(text: string): Topic[] {
-  const topics: Topic[] = []
-  for (const word of text.match(/[^\s,]+/g) ?? [text]) {
-    const [, topic, count] = /^([^=]+)=([1-9]\d*)$/.exec(word) ?? []
-    if (!topic) throw new Error(`"${word}" is not a name with a partition count, such as orders=12`)
-    if (topics.some(other => other.topic === topic)) throw new Error(`topic "${topic}" is given twice`)
-    topics.push({ topic, partitions: Number(count) })
-  }
-  return topics
-}
-
 /** Names a pod. Assignments depend on the order of the ids, so these start arbitrarily, as real ones do. */
 export function podId(index: number, version: number): string {
   // This polynomial permutes the numbers below 4096, so no two pods of a version get the same id.
   const n = 64 * version + index
-  return `${((n * (1366 * n + 2531)) % 4096).toString(16).padStart(3, '0')}-v${version}`
+  return `${((n * (1366 * n + 2531)) % 4096).toString(16).padStart(3, '0')}${index >> 12 || ''}-v${version}`
 }
 
 /**
@@ -104,47 +99,19 @@ export function deployOf(
   old: readonly Consumer[],
   maxSurge = Math.ceil(old.length / 4),
   maxUnavailable = Math.floor(old.length / 4),
+  idPrefix = '',
 ): Step[] {
-  const version = Math.max(1, ...old.map(consumer => consumer.version ?? 1)) + 1
+  const version =
+    maxOf(
+      old.map(consumer => consumer.version ?? 1),
+      1,
+    ) + 1
   const stops = old.map(({ id }): Action => ({ do: 'stop', consumer: { id }, to: version }))
   const starts = old.map(({ topics, rackId }, i): Action => {
-    return { do: 'start', consumer: { id: podId(i, version), topics, rackId, version }, to: version }
+    return { do: 'start', consumer: { id: idPrefix + podId(i, version), topics, rackId, version }, to: version }
   })
   const steps = [stops.splice(0, maxUnavailable)]
   const wave = maxSurge + maxUnavailable
   while (starts.length > 0) steps.push(starts.splice(0, wave), stops.splice(0, wave))
   return steps.filter(step => step.length > 0)
-}
-
-/** Describes a step, such as `c2 crashes, c3 and c4 join`. Adjacent actions of the same kind share a verb. */
-export function describeStep(step: Step): string {
-  const ids: string[] = []
-  const phrases = step.flatMap((action, i) => {
-    if ('topic' in action) {
-      const { topic, partitions } = action.topic
-      return `topic ${topic} ${action.do === 'delete' ? 'is deleted' : `has ${counted(partitions, 'partition')}`}`
-    }
-    const { id } = action.consumer
-    if (action.do === 'subscribe')
-      return `${id} subscribes to ${enumerate(action.consumer.topics ?? ['every topic']) || 'nothing'}`
-    ids.push(id)
-    if (step[i + 1]?.do === action.do) return []
-    const ending = ids.length > 1 ? '' : action.do === 'crash' ? 'es' : 's'
-    return `${enumerate(ids.splice(0))} ${action.do}${ending}`
-  })
-  return phrases.join(', ')
-}
-
-/** Joins names into a phrase such as `a, b and c`. More than five names are shortened to `a, b … z (26)`. */
-export function enumerate(names: readonly string[]): string {
-  if (names.length <= 1) return names[0] ?? ''
-  if (names.length > 5) return `${names[0]}, ${names[1]} … ${names.at(-1)} (${names.length})`
-  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
-}
-
-/** Generates unused consumer names by continuing the numbering of the last name that is no `podId`: c4 follows c3. */
-export function nextNames(taken: readonly string[], count: number): string[] {
-  const stem = taken.findLast(name => !/-v\d+$/.test(name))?.replace(/\d+$/, '') ?? 'c'
-  const numbers = taken.filter(name => name.startsWith(stem)).map(name => Number(name.slice(stem.length)) || 0)
-  return Array.from({ length: count }, (_, i) => `${stem}${Math.max(0, ...numbers) + 1 + i}`)
 }

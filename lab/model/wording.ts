@@ -1,0 +1,49 @@
+/** The parts of a scenario as the page's users read and type them. */
+
+import { counted } from '../../src/report/wording'
+import type { Step, Topic } from '../../src/tools/scenario/scenario'
+
+/** Reads topics such as `orders=12 audit=3`, between spaces or commas. Throws a message for the user if it cannot. */
+export function parseTopics(text: string): Topic[] {
+  const topics: Topic[] = []
+  for (const word of text.match(/[^\s,]+/g) ?? [text]) {
+    const [, topic, count] = /^([^=]+)=([1-9]\d*)$/.exec(word) ?? []
+    if (!topic) throw new Error(`"${word}" is not a name with a partition count, such as orders=12`)
+    if (topics.some(other => other.topic === topic)) throw new Error(`topic "${topic}" is given twice`)
+    topics.push({ topic, partitions: Number(count) })
+  }
+  return topics
+}
+
+/** Describes a step, such as `c2 crashes, c3 and c4 join`. Adjacent actions of the same kind share a verb. */
+export function describeStep(step: Step): string {
+  const ids: string[] = []
+  const phrases = step.flatMap((action, i) => {
+    if ('topic' in action) {
+      const { topic, partitions } = action.topic
+      return `topic ${topic} ${action.do === 'delete' ? 'is deleted' : `has ${counted(partitions, 'partition')}`}`
+    }
+    const { id } = action.consumer
+    if (action.do === 'subscribe')
+      return `${id} subscribes to ${enumerate(action.consumer.topics ?? ['every topic']) || 'nothing'}`
+    ids.push(id)
+    if (step[i + 1]?.do === action.do) return []
+    const ending = ids.length > 1 ? '' : action.do === 'crash' ? 'es' : 's'
+    return `${enumerate(ids.splice(0))} ${action.do}${ending}`
+  })
+  return phrases.join(', ')
+}
+
+/** Joins names into a phrase such as `a, b and c`. More than five names are shortened to `a, b … z (26)`. */
+export function enumerate(names: readonly string[]): string {
+  if (names.length <= 1) return names[0] ?? ''
+  if (names.length > 5) return `${names[0]}, ${names[1]} … ${names.at(-1)} (${names.length})`
+  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
+}
+
+/** Generates unused consumer names by continuing the numbering of the last name that is no `podId`: c4 follows c3. */
+export function nextNames(taken: readonly string[], count: number): string[] {
+  const stem = taken.findLast(name => !/-v\d+$/.test(name))?.replace(/\d+$/, '') ?? 'c'
+  const numbers = taken.filter(name => name.startsWith(stem)).map(name => Number(name.slice(stem.length)) || 0)
+  return Array.from({ length: count }, (_, i) => `${stem}${Math.max(0, ...numbers) + 1 + i}`)
+}
