@@ -7,8 +7,8 @@ import type { KafkaJSCluster, Modules, Runner } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
 import { ServiceLife } from '../kafkajs/service-life'
 import { wrap } from '../kafkajs/steps'
-import { hookRunner } from '../loop/hook'
-import { OwnLoop } from '../loop/own-loop'
+import type * as Loop from '../loop'
+import type { OwnLoop } from '../loop/own-loop'
 import type { AssignorOptions } from '../options'
 import { mergeOptions } from '../options/validate'
 import { PlainAssigner } from '../plain/assigner'
@@ -30,6 +30,9 @@ import {
   warnOfFallback,
   warnOfIgnoredOptions,
 } from './fallback'
+
+/** Loads the package's loop, which is half of its files, only for a consumer that runs it. Bundlers follow the literal. */
+const loadLoop = (): typeof Loop => require('../loop')
 
 /**
  * Chooses who runs one kafkajs consumer: kafkajs, with a `PlainAssigner`, or this package's `OwnLoop`. All assigners of
@@ -60,7 +63,7 @@ export class Consumer {
     reporter.configure(options)
     const inBackground = guardedBy(error => {
       reporter.internalError(error)
-      if (this.mode instanceof OwnLoop) this.mode.crash(error)
+      if (!(this.mode instanceof PlainAssigner)) this.mode.crash(error)
     })
     inBackground(async () => reporter.setClientId(await clientIdOf(cluster)))
     this.parts = { cluster, reporter, inBackground, readable: watchSubscribe(cluster, reporter) }
@@ -68,11 +71,11 @@ export class Consumer {
       requestedFallback(this.options, reporter) ??
       fallbackUnless(() => {
         assume({ cluster })
-        hookRunner(cluster, (runner, modules) => this.start(runner, modules))
+        loadLoop().hookRunner(cluster, (runner, modules) => this.start(runner, modules))
       })
     this.mode = this.fallback
       ? new PlainAssigner(this.parts)
-      : new OwnLoop(this.parts, logger, coordinator => this.plain().observe(coordinator))
+      : new (loadLoop().OwnLoop)(this.parts, logger, coordinator => this.plain().observe(coordinator))
   }
 
   /** Creates the object that kafkajs expects of an assigner. Only kafkajs' own loop calls its methods. */
@@ -105,7 +108,7 @@ export class Consumer {
 
   /** Called for each `run()` and restart. Returns null to let kafkajs run its own loop. */
   private start(runner: Runner, modules: Modules): Promise<void> | null {
-    if (!(this.mode instanceof OwnLoop)) return null
+    if (this.mode instanceof PlainAssigner) return null
     const started = fallbackForCustom(runner, this.assigners) ?? this.mode.start(runner, modules)
     if (!('reason' in started)) return started
     this.fallBack(this.mode, started)

@@ -22,6 +22,8 @@ const print = (text: string) => writeSync(1, `${text}\n`)
 /** Loads the build of the package in the folder `module`, and its kafkajs. */
 export function modulesOf(module: string): Modules {
   const require = createRequire(resolve(module, 'package.json'))
+  // The package loads its loop on first use, which would be inside a simulated process, and too late for `watchLoops`.
+  require(resolve(module, 'dist/loop/own-loop'))
   return { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
 }
 

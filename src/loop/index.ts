@@ -1,0 +1,2 @@
+export { hookRunner } from './hook'
+export { OwnLoop } from './own-loop'
