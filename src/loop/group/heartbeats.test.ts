@@ -9,7 +9,7 @@ import { pass, timed } from './testing/fake-timers'
 /** Starts the heartbeats of a member whose last round was long ago. `events` has all that they report. */
 function start(prepare: (member: FakeGroup) => unknown = () => {}) {
   const member = fakeMember()
-  jest.spyOn(member.membership, 'syncedAt', 'get').mockReturnValue(-60_000)
+  member.membership.syncedAt = -60_000
   prepare(member)
   const events: string[] = []
   const dueAt: number[] = []
@@ -26,11 +26,10 @@ function start(prepare: (member: FakeGroup) => unknown = () => {}) {
 
 const states = {
   stable() {},
-  'in a round': ({ membership }: FakeGroup) => membership.roundReached('joining'),
+  'in a round': ({ membership }: FakeGroup) => (membership.roundStep = 'joining'),
   'about to repeat a JoinGroup': ({ coordinator }: FakeGroup) => (coordinator.hasUnansweredJoin = true),
   'a generation further': ({ coordinator }: FakeGroup) => pretend(coordinator, { generation: 2 }),
-  'a round further, in a generation of the same number': ({ membership }: FakeGroup) =>
-    jest.spyOn(membership, 'syncedAt', 'get').mockReturnValue(now()),
+  'a round further, in a generation of the same number': ({ membership }: FakeGroup) => (membership.syncedAt = now()),
 }
 
 test.each<[string, keyof typeof states, string[]]>([
@@ -71,7 +70,7 @@ test.each([
 })
 
 test('heartbeats are frequent after a round, and slow down to the configured interval', async () => {
-  const { dueAt } = start(({ membership }) => jest.spyOn(membership, 'syncedAt', 'get').mockReturnValue(0))
+  const { dueAt } = start(({ membership }) => (membership.syncedAt = 0))
   await pass(20_000)
   const gaps = dueAt.map((at, i) => at - (dueAt[i - 1] ?? 0))
   expect([gaps[0], gaps.at(-1), gaps[1]! < 2 * minHeartbeatMs]).toEqual([minHeartbeatMs, 1000, true])

@@ -39,8 +39,8 @@ test('a fenced member neither leaves nor remains', async () => {
 })
 
 type Step = (member: FakeGroup) => unknown
-const joining: Step = ({ membership }) => membership.roundReached('joining')
-const sendingPlan: Step = ({ membership }) => membership.roundReached('sending-plan')
+const joining: Step = ({ membership }) => (membership.roundStep = 'joining')
+const sendingPlan: Step = ({ membership }) => (membership.roundStep = 'sending-plan')
 const getsId: Step = ({ coordinator }) => pretend(coordinator, { memberId: 'a' })
 
 test.each<[string, number, string[], Step[]]>([

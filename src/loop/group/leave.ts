@@ -32,7 +32,7 @@ export async function leaveGroup(
   if (wasFenced || remains) coordinator.forgetMemberId()
   const error = await outcomeOf(coordinator.memberId ? coordinator.leaveGroup() : coordinator.pendingLeave)
   const closeAt = now() + lastPlanMs
-  while (membership.isSendingPlan && now() < closeAt) await coordinator.sleep(25)
+  while (membership.roundStep === 'sending-plan' && now() < closeAt) await coordinator.sleep(25)
   coordinator.close()
   cluster.close()
   return { remains, error }

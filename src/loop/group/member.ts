@@ -207,7 +207,7 @@ export class Member {
     await waits.until(mayJoin, ownership.releasedAt + membership.options.drainTimeoutMs)
     if (this.keepsPartitions) return
     this.group.partitions.revokeAll()
-    membership.revokedAll()
+    membership.revokedAllAt = now()
     await waits.until(() => !ownership.isDraining || rounds.isUnfinished)
     ownership.releaseIdle()
     await waits.until(mayJoin)
@@ -259,7 +259,7 @@ export class Member {
   private async giveWay(ms: number): Promise<void> {
     const { membership, waits } = this
     const { coordinator } = this.group
-    membership.giveWayUntil(now() + ms)
+    membership.givesWayUntil = now() + ms
     this.handOver.crashed()
     coordinator.forgetGeneration()
     // The round that redistributes the crashed member's partitions waits for this member id, so give the id back.
@@ -315,7 +315,7 @@ export class Member {
     const { membership } = this
     const { coordinator } = this.group
     if (problem === stopped || membership.failure) return
-    if (problem !== stuck) membership.joinFailed(problem)
+    if (problem !== stuck) membership.joinError = problem
     if (problem === stuck) {
       membership.enter('stuck')
       this.lose('no progress within maxPollIntervalMs, or within sessionTimeout during a stop')
@@ -362,7 +362,7 @@ export class Member {
     const { coordinator, partitions, reporter } = this.group
     if (this.membership.isInRound) coordinator.abortJoin()
     coordinator.forgetGeneration()
-    this.membership.lost()
+    this.membership.wasLost = true
     if (partitions.held.length > 0) reporter.lost(reason, partitions.held.length)
     this.handOver.lost()
     this.ownership.lose()
@@ -428,9 +428,9 @@ export class Member {
   }
 
   private get expectsPartitions(): boolean {
-    const { isInRound, isLeader, withheld, handOver } = this.membership
+    const { isInRound, isLeader, lastRound, handOver } = this.membership
     const { partitions, subscription } = this.group
     if (handOver || partitions.assigned.length > 0 || subscription.topics.length === 0) return false
-    return isInRound || !isLeader || withheld > 0
+    return isInRound || !isLeader || Boolean(lastRound?.plan?.withheld)
   }
 }

@@ -20,15 +20,16 @@ export const blockCountsMs = 3_600_000
 type RoundStep = 'none' | 'joining' | 'sending-plan'
 
 /**
- * The state of a member during one `consumer.run()`. The classes of this folder and the consume loop read this state,
- * and call its methods to record what has happened. Times are values of `now()`.
+ * The state of a member during one `consumer.run()`. Only the classes of this folder write it, through a method
+ * if more than one field changes or somebody must hear of it. Times are values of `now()`.
  */
 export class Membership {
-  #state: MemberState = 'stopped'
-  #since = 0
-  #handOver: HandOverState | null = null
+  state: MemberState = 'stopped'
+  /** When the member entered its `state`; 0 before it has started. */
+  since = 0
+  handOver: HandOverState | null = null
   /** The session timeout of the latest JoinGroup in ms. It is the configured one, unless the member is handing over. */
-  #sessionMs: number
+  sessionMs: number
   /** The shortest session timeout sent since the last round. The coordinator may be applying any of those sent. */
   #shortestSessionMs: number
   /**
@@ -36,16 +37,31 @@ export class Membership {
    * the first is the longest.
    */
   #blocks: { readonly ms: number; readonly at: number }[] = []
-  #failure: unknown = null
-  #joinError: unknown = null
-  #rejoinReason: string | null = 'first join'
-  #roundStep: RoundStep = 'none'
-  #lastRound: Round | null = null
-  #givesWayUntil = 0
-  #syncedAt = 0
-  #stableAt = 0
-  #revokedAllAt = Number.POSITIVE_INFINITY
-  #wasLost = false
+  /** The fatal error that has ended this membership; null if there was none. */
+  failure: unknown = null
+  /** The latest error that has made the member join again; null once a round has succeeded. */
+  joinError: unknown = null
+  /** Why a JoinGroup has to be sent; null if none is needed. */
+  rejoinReason: string | null = 'first join'
+  roundStep: RoundStep = 'none'
+  lastRound: Round | null = null
+  /** Until when the member stays out of its group because its process is in a crash loop; otherwise 0. */
+  givesWayUntil = 0
+  /** When the last round ended with a successful SyncGroup; 0 before the first round. */
+  syncedAt = 0
+  /**
+   * When the last successful SyncGroup, or the last successful heartbeat of its generation, was sent. The group was
+   * stable then, so the next rebalance cannot have begun earlier.
+   */
+  stableAt = 0
+  /**
+   * When all partitions were revoked for an eager rebalance; Infinity once that round has ended. The whole group waits
+   * for a running `eachBatch` in such a rebalance. So from 3 s after this time the handler's `heartbeat()` rejects, to
+   * make the handler return.
+   */
+  revokedAllAt = Number.POSITIVE_INFINITY
+  /** True if the membership was lost since the last round. The next round's report counts all partitions as gained. */
+  wasLost = false
   /** Notified at a change of `state`, a request to rejoin, a handler's return, an acknowledged heartbeat and a stop. */
   readonly changed = new Condition()
   /** The heartbeat loop sleeps on this between heartbeats, so `notify()` makes it send the next one at once. */
@@ -61,25 +77,8 @@ export class Membership {
     readonly config: GroupConfig,
     readonly options: MemberOptions,
   ) {
-    this.#sessionMs = config.sessionTimeout
+    this.sessionMs = config.sessionTimeout
     this.#shortestSessionMs = config.sessionTimeout
-  }
-
-  get state(): MemberState {
-    return this.#state
-  }
-
-  /** When the member entered its `state`; 0 before it has started. */
-  get since(): number {
-    return this.#since
-  }
-
-  get handOver(): HandOverState | null {
-    return this.#handOver
-  }
-
-  get sessionMs(): number {
-    return this.#sessionMs
   }
 
   /** The longest time in ms for which the event loop was recently blocked, so that no heartbeat could be sent. */
@@ -87,63 +86,8 @@ export class Membership {
     return this.#blocks[0]?.ms ?? 0
   }
 
-  /** The fatal error that has ended this membership; null if there was none. */
-  get failure(): unknown {
-    return this.#failure
-  }
-
-  /** The latest error that has made the member join again; null once a round has succeeded. */
-  get joinError(): unknown {
-    return this.#joinError
-  }
-
-  /** Why a JoinGroup has to be sent; null if none is needed. */
-  get rejoinReason(): string | null {
-    return this.#rejoinReason
-  }
-
-  /** Until when the member stays out of its group because its process is in a crash loop; otherwise 0. */
-  get givesWayUntil(): number {
-    return this.#givesWayUntil
-  }
-
   get isInRound(): boolean {
-    return this.#roundStep !== 'none'
-  }
-
-  get isSendingPlan(): boolean {
-    return this.#roundStep === 'sending-plan'
-  }
-
-  get lastRound(): Round | null {
-    return this.#lastRound
-  }
-
-  /** When the last round ended with a successful SyncGroup; 0 before the first round. */
-  get syncedAt(): number {
-    return this.#syncedAt
-  }
-
-  /**
-   * When the last successful SyncGroup, or the last successful heartbeat of its generation, was sent. The group was
-   * stable then, so the next rebalance cannot have begun earlier.
-   */
-  get stableAt(): number {
-    return this.#stableAt
-  }
-
-  /**
-   * When all partitions were revoked for an eager rebalance; Infinity once that round has ended. The whole group waits
-   * for a running `eachBatch` in such a rebalance. So from 3 s after this time the handler's `heartbeat()` rejects, to
-   * make the handler return.
-   */
-  get revokedAllAt(): number {
-    return this.#revokedAllAt
-  }
-
-  /** True if the membership was lost since the last round. The next round's report counts all partitions as gained. */
-  get wasLost(): boolean {
-    return this.#wasLost
+    return this.roundStep !== 'none'
   }
 
   /** Whether the member takes part in rebalances. */
@@ -228,64 +172,43 @@ export class Membership {
     return this.lastRound?.leaderId === this.group.coordinator.memberId
   }
 
-  /** How many partitions the last plan left unassigned until their owners have released them. 0 on a follower. */
-  get withheld(): number {
-    return this.lastRound?.plan?.withheld ?? 0
-  }
-
   /** Makes `Member` send a JoinGroup, which starts a rebalance. If a rejoin is already pending, its reason is kept. */
   rejoin(reason: string): void {
-    this.#rejoinReason ??= reason
+    this.rejoinReason ??= reason
     this.changed.notify()
   }
 
   enter(state: MemberState): void {
     if (state === this.state) return
-    this.#state = state
-    this.#since = now()
+    this.state = state
+    this.since = now()
     this.group.reporter.stateChanged('member', state)
     this.changed.notify()
   }
 
-  roundReached(step: RoundStep): void {
-    this.#roundStep = step
-  }
-
   /** From now on the coordinator may apply this JoinGroup's session timeout, even if the response never arrives. */
   joinGroupSent(sessionMs: number): void {
-    this.#rejoinReason = null
-    this.#sessionMs = sessionMs
+    this.rejoinReason = null
+    this.sessionMs = sessionMs
     this.#shortestSessionMs = Math.min(this.#shortestSessionMs, sessionMs)
   }
 
-  giveWayUntil(time: number): void {
-    this.#givesWayUntil = time
-  }
-
-  joinFailed(error: unknown): void {
-    this.#joinError = error
-  }
-
   synced(round: Round): void {
-    this.#lastRound = round
-    this.#syncedAt = now()
-    this.#shortestSessionMs = this.#sessionMs
-    this.#joinError = null
-    this.#wasLost = false
-    this.#revokedAllAt = Number.POSITIVE_INFINITY
+    this.lastRound = round
+    this.syncedAt = now()
+    this.#shortestSessionMs = this.sessionMs
+    this.joinError = null
+    this.wasLost = false
+    this.revokedAllAt = Number.POSITIVE_INFINITY
   }
 
   noteStable(sentAt: number): void {
-    this.#stableAt = Math.max(this.#stableAt, sentAt)
-  }
-
-  revokedAll(): void {
-    this.#revokedAllAt = now()
+    this.stableAt = Math.max(this.stableAt, sentAt)
   }
 
   handOverChanged(state: HandOverState | null): void {
-    if (state !== this.#handOver) this.group.reporter.stateChanged('hand-over', state ?? 'none')
-    this.#handOver = state
+    if (state !== this.handOver) this.group.reporter.stateChanged('hand-over', state ?? 'none')
+    this.handOver = state
   }
 
   /** Called every second with the time for which the event loop was blocked, even if that is 0. */
@@ -294,12 +217,8 @@ export class Membership {
     this.#blocks = [...this.#blocks.filter(block => block.ms > ms && at - block.at < blockCountsMs), { ms, at }]
   }
 
-  lost(): void {
-    this.#wasLost = true
-  }
-
   failed(error: unknown): void {
-    this.#failure = error
+    this.failure = error
     this.changed.notify()
   }
 }

@@ -81,7 +81,7 @@ export class Ownership {
     let announced: readonly Partition[] = []
     const announce = () => {
       announced = gained.filter(isKept)
-      for (const partition of announced) partition.markAnnounced(true)
+      for (const partition of announced) partition.isAnnounced = true
       return { ...change, partitions: listOf(announced) }
     }
     // `onPartitionsLost` may discard everything that the application has buffered. So no record is handled until that
@@ -124,7 +124,7 @@ export class Ownership {
   /** Commits, calls `onPartitionsRevoked`, gives the partitions up, and asks for the round in which they can move. */
   private async release(revoked: readonly Partition[]): Promise<void> {
     this.releasedAt = now()
-    for (const partition of revoked) partition.markReleasing()
+    for (const partition of revoked) partition.isReleasing = true
     const committed = this.listener.releasing().then(() => this.commit(revoked))
     // Let an `onPartitionsRevoked` that is earlier in the queue include these partitions too. But not a partition that
     // was never active: its `onPartitionsAssigned` may still be in the queue, and has to come first.
@@ -203,7 +203,7 @@ export class Ownership {
    */
   private endOf(partitions: readonly Partition[]): PartitionsChange {
     const announced = partitions.filter(({ isAnnounced }) => isAnnounced)
-    for (const partition of announced) partition.markAnnounced(false)
+    for (const partition of announced) partition.isAnnounced = false
     return this.changeOf(announced)
   }
 

@@ -47,22 +47,6 @@ export class Partition {
   ) {
     this.name = nameOf(topic, id)
   }
-
-  markAnnounced(isAnnounced: boolean): void {
-    this.isAnnounced = isAnnounced
-  }
-
-  markReleasing(): void {
-    this.isReleasing = true
-  }
-
-  markInMetadata(): void {
-    this.wasInMetadata = true
-  }
-
-  markAdded(): void {
-    this.wasAdded = true
-  }
 }
 
 export class Partitions {

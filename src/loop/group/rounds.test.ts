@@ -38,7 +38,7 @@ const leading = { leaderId: 'a', members: [groupMember('a')] }
 
 test('a round is reported with its reason, its times and the assignment before it', async () => {
   const { round, membership, subscription } = start()
-  membership.lost()
+  membership.wasLost = true
   const first = await round(synced([...t(0, 1), { topic: 'other', partitions: [0] }]))
   expect(first).toMatchObject({
     round: { reason: 'first join', afterLoss: true, before: [], assigned: t(0, 1), plan: null, noticedAt: null },
@@ -102,14 +102,11 @@ test.each([
     const { rounds, broker, membership } = start()
     broker.joinGroup.mockResolvedValue({ ...joined, ...leading })
     broker[api].mockImplementationOnce(async () => {
-      expect(membership).toMatchObject({ isInRound: true, isSendingPlan: hasPlan })
+      expect(membership).toMatchObject({ isInRound: true, roundStep: hasPlan ? 'sending-plan' : 'joining' })
       throw kafkaError(type)
     })
     await expect(timed(rounds.joinAndSync())).rejects.toMatchObject({ type })
-    expect([rounds.isUnfinished, membership]).toMatchObject([
-      isUnfinished,
-      { rejoinReason, isInRound: false, isSendingPlan: false },
-    ])
+    expect([rounds.isUnfinished, membership]).toMatchObject([isUnfinished, { rejoinReason, isInRound: false }])
   },
 )
 
@@ -119,10 +116,10 @@ test('a follower sends no plan, and asking for a member id counts as being in a 
   expect(membership.isInRound).toBe(true)
   await asking
   expect(membership.isInRound).toBe(false)
-  let isSendingPlan: boolean | undefined
-  setTimeout(() => ({ isSendingPlan } = membership), 32)
+  let roundStep: string | undefined
+  setTimeout(() => ({ roundStep } = membership), 32)
   await round()
-  expect(isSendingPlan).toBe(false)
+  expect(roundStep).toBe('joining')
   expect(broker.syncGroup.mock.calls).toEqual([
     [{ groupId: 'orders-service', generationId: 1, memberId: 'a', groupAssignment: [] }],
   ])

@@ -49,11 +49,11 @@ export class Rounds {
    */
   async requestMemberId(): Promise<void> {
     const { membership } = this
-    membership.roundReached('joining')
+    membership.roundStep = 'joining'
     try {
       await this.group.coordinator.sendJoinGroup(membership.config, this.protocols)
     } finally {
-      membership.roundReached('none')
+      membership.roundStep = 'none'
     }
   }
 
@@ -61,7 +61,7 @@ export class Rounds {
   async joinAndSync() {
     const { membership } = this
     const { coordinator, partitions } = this.group
-    membership.roundReached('joining')
+    membership.roundStep = 'joining'
     this.group.reporter.joining()
     this.isUnfinished = true
     this.joiningSince ??= now()
@@ -72,7 +72,7 @@ export class Rounds {
       // Only the leader gets the member list, and so computes a plan. A static leader that restarts within its session
       // gets no list either, because the group keeps its current assignment.
       const plan = joined.members.length > 0 ? await this.plan(joined) : null
-      if (plan) membership.roundReached('sending-plan')
+      if (plan) membership.roundStep = 'sending-plan'
       const syncSentAt = now()
       const assignment = await coordinator.syncGroup(plan?.assignments ?? []).catch(error => {
         // After REBALANCE_IN_PROGRESS the next round has already begun, and until it ends the coordinator accepts
@@ -85,7 +85,7 @@ export class Rounds {
       this.joiningSince = null
       return { joined, plan, assignment, synced, syncSentAt }
     } finally {
-      membership.roundReached('none')
+      membership.roundStep = 'none'
     }
   }
 
@@ -169,7 +169,7 @@ export class Rounds {
     // Partitions that were recently added to their topic are read from their first record. A new member cannot tell
     // that from its own metadata, so the leader lists these partitions in the assignment's userData.
     const added = new Set(namesOf(extension.added))
-    for (const each of gained) if (added.has(each.name) || cluster.wasAdded(each.topic, each.id)) each.markAdded()
+    for (const each of gained) if (added.has(each.name) || cluster.wasAdded(each.topic, each.id)) each.wasAdded = true
     const round = keepAssignment(this.group, {
       joined,
       synced,

@@ -100,7 +100,7 @@ export class TopicWatch {
     const missing = new Set<string>()
     for (const partition of partitions.active) {
       const known = cluster.partitions(partition.topic)
-      if (partition.id in known) partition.markInMetadata()
+      if (partition.id in known) partition.wasInMetadata = true
       if (partition.wasInMetadata && known.length === 0) missing.add(partition.topic)
     }
     if (missing.size === 0 || this.isCheckingDeleted) return

@@ -198,7 +198,7 @@ test.each([
     handler.isFailing = isFailing
     handOver.checkHandlers()
     partitions.giveUp(partitions.held.slice(held))
-    jest.spyOn(membership, 'lastRound', 'get').mockReturnValue(null)
+    membership.lastRound = null
     const logged = outcome === 'failing' ? [{ level: 'info', fields: { event: 'hand-over-skipped', outcome } }] : []
     expect([await timed(handOver.leave(ms)), lines]).toMatchObject([[{ outcome }, 0], logged])
   },

@@ -44,7 +44,7 @@ export async function lookUpAdded(
   }
   return state => {
     if (!doubtful.has(state)) return
-    if (state.partition.id >= counts.get(state.topic)!) state.partition.markAdded()
+    if (state.partition.id >= counts.get(state.topic)!) state.partition.wasAdded = true
     else if (errors.get(state.topic)) throw errors.get(state.topic)
   }
 }
