@@ -23,6 +23,8 @@ jobs:
             run: npm run simulate -- --differential --seed "$SEED" --runs 6000
           - name: random orders of calls
             run: npm run simulate -- --calls --seed "$SEED" --runs 2000
+          - name: scripts with other seeds
+            run: npm run simulate -- --script . --seed "$SEED" --runs 5
           - name: planted bugs
             run: npm run simulate -- --planted --all --runs 200
           - name: new mutants

@@ -115,6 +115,34 @@ function sharesTurns(run: (count: () => void) => RunOptions): Script {
   }
 }
 
+/**
+ * Each batch has one record, and the handler resolves it before its transaction. The fault ends `spared` calls before the
+ * second crash. The records that have failed since the last restart are lost then, also with stock kafkajs: at worst one
+ * for each retry, of which the package's loop makes twice as many.
+ */
+const resolvesAndFails =
+  (spared: 0 | 1): Script =>
+  async testbed => {
+    const sim = testbed()
+    sim.fill(1, { batches: 50, size: 900 })
+    const written = new Set()
+    const failures = { beforeCrash: 0, afterCrash: 0 }
+    const eachBatch: EachBatch = async ({ batch, resolveOffset, uncommittedOffsets }) => {
+      resolveOffset(batch.lastOffset())
+      if (sim.crashes === 0 || failures.afterCrash < failures.beforeCrash - spared) {
+        failures[sim.crashes === 0 ? 'beforeCrash' : 'afterCrash']++
+        throw new Error('the transaction was aborted')
+      }
+      await service.transact(uncommittedOffsets())
+      for (const { offset } of batch.messages) written.add(offset)
+    }
+    const options = { ...quick, maxBytesPerPartition: 1000, retry: { retries: 5 } }
+    const service = await sim.start({ eachBatch, autoCommit: false }, options)
+    await sleep(80_000)
+    sim.check('lost', 50 - written.size, spared ? (ours, stock) => stock === 5 && ours <= 10 : 0)
+    sim.expect({ committed: [50], crashes: 2 - spared })
+  }
+
 export default {
   'a nightly job reads one record to the end': readsToEnd(1, sim => sim.send()),
   'a nightly job reads a backlog to the end': readsToEnd(100, sim => sim.fill(10, { batches: 5 })),
@@ -161,22 +189,8 @@ export default {
     sim.expect({ crashes: 0 })
   },
 
-  'a batch that resolves and then fails counts as an error': async testbed => {
-    const sim = testbed()
-    sim.fill(1, { batches: 50, size: 900 })
-    const written = new Set()
-    const eachBatch: EachBatch = async ({ batch, resolveOffset, uncommittedOffsets }) => {
-      resolveOffset(batch.lastOffset())
-      // Records that have failed since the last restart are lost, also with stock kafkajs. So the fault ends with a crash.
-      if (sim.crashes < 2) throw new Error('the transaction was aborted')
-      await service.transact(uncommittedOffsets())
-      for (const { offset } of batch.messages) written.add(offset)
-    }
-    const service = await sim.start({ eachBatch, autoCommit: false }, { ...quick, maxBytesPerPartition: 1000 })
-    await sleep(80_000)
-    sim.check('lost', 50 - written.size, 0)
-    sim.expect({ committed: [50], crashes: 2 })
-  },
+  'a batch that resolves and then fails counts as an error, so a crash brings it back': resolvesAndFails(0),
+  'a batch that resolves and then fails is lost if the fault ends before the next crash': resolvesAndFails(1),
 
   'a batch that is left unresolved is delivered again with newer records': async testbed => {
     const sim = testbed({ latency: 5 })
