@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Leader } from '../../src/assignment/leader'
+import { KnownTopics } from '../../src/cluster/known-topics'
 import { plan } from '../../src/planner'
 import { partitionsByTopic } from '../../src/planner/partition-lists'
 import { encodeSubscription } from '../../src/protocol'
@@ -46,8 +47,7 @@ async function leader() {
   )
   const topics = { read: async () => ({ found, failed: new Map() }) }
   const reporter = { groupId: 'bench', warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
-  const never = { wasAdded: () => false, isNew: () => false }
-  const groupLeader = new Leader(topics, { generation: 1 }, reporter, never, never, {
+  const groupLeader = new Leader(topics, { generation: 1 }, reporter, new KnownTopics(0).added, {
     strategies: ['sticky'],
   })
   const runs: { times: number[]; stalls: number[] } = { times: [], stalls: [] }

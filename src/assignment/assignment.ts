@@ -2,7 +2,6 @@ import type { KnownTopics } from '../cluster/known-topics'
 import type { AssignorOptions } from '../options'
 import type { Reporter } from '../report/reporter'
 import { Leader } from './leader'
-import { Gains } from './moves/gains'
 import { type Holdings, Subscription } from './subscription'
 import { type MetadataSource, Topics } from './topics'
 
@@ -20,13 +19,12 @@ interface Parts {
 export function createAssignment({ cluster, coordinator, partitions, reporter, readable }: Parts) {
   const topics = new Topics(coordinator)
   const subscription = new Subscription(partitions, cluster, readable)
-  const gains = new Gains(subscription, cluster)
-  const leader = new Leader(topics, coordinator, reporter, cluster, gains, subscription)
+  const leader = new Leader(topics, coordinator, reporter, cluster.added, subscription)
   const configure = (strategies: readonly string[], options: AssignorOptions) => {
     leader.configure(options)
     subscription.configure(strategies, options)
   }
-  return { cluster, topics, subscription, gains, leader, reporter, configure } as const
+  return { cluster, topics, subscription, leader, reporter, configure } as const
 }
 
 export type Assignment = ReturnType<typeof createAssignment>

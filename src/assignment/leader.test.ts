@@ -1,6 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { expect, test } from '@jest/globals'
 import { topicErrors } from '../cluster/codes'
+import { KnownTopics } from '../cluster/known-topics'
 import { fakeGroup, groupMember, t } from '../loop/group/testing/fake-group'
 import { pass, useFakeTimers } from '../loop/group/testing/fake-timers'
 import { ReportedGroup } from '../loop/group/testing/reported-group'
@@ -22,9 +23,8 @@ function createLeader(failed = new Map<string, number>()) {
     const available = [...names].filter(topic => !failed.has(topic))
     return { found: new Map(available.map(topic => [topic, [[], [], [], []]])), failed }
   }
-  const never = { wasAdded: () => false, isNew: () => false }
   return {
-    leader: new Leader({ read }, { generation: 2 }, reporter, never, never, { strategies: ['sticky'] }),
+    leader: new Leader({ read }, { generation: 2 }, reporter, new KnownTopics(0).added, { strategies: ['sticky'] }),
     lines,
   }
 }
@@ -121,7 +121,7 @@ test.each([
   ['sticky', []],
 ] as const)('under %s, a member is told that these partitions are new: %j', async (strategy, added) => {
   const { leader, cluster } = fakeGroup()
-  jest.spyOn(cluster, 'wasAdded').mockImplementation((_, id) => id === 3)
+  jest.spyOn(cluster.added, 'isListed').mockImplementation((_, id) => id === 3)
   const { assignments } = (await leader.plan(strategy, [groupMember('a')]))!
   expect(decodeAssignment(assignments[0]!.memberAssignment).extension?.added ?? []).toEqual(added)
 })

@@ -1,7 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel'
+import type { AddedPartitions } from '../cluster/added-partitions'
 import { topicErrors } from '../cluster/codes'
 import { kindOf } from '../cluster/failures'
-import type { KnownTopics } from '../cluster/known-topics'
 import type { GroupMember, MemberAssignment } from '../cluster/requests'
 import type { AssignorOptions } from '../options'
 import { isSticky, planBy, planInSlices } from '../planner'
@@ -19,7 +19,6 @@ import { now, timers, yieldToEventLoop } from '../support/timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import { consoleConsumersOf } from './console-consumers'
 import { allHolders, holdersOf } from './holders'
-import type { Gains } from './moves/gains'
 import { LastOwners, type MemberHistory } from './moves/owners'
 import { type Subscription, toBuffer } from './subscription'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
@@ -89,8 +88,7 @@ export class Leader {
     private readonly topics: { read(topics: Iterable<string>): Promise<TopicStates> },
     private readonly round: { readonly generation: number },
     private readonly reporter: Pick<Reporter, 'groupId' | 'warn' | 'warnOnce' | 'forget' | 'error'>,
-    private readonly cluster: Pick<KnownTopics, 'wasAdded'>,
-    private readonly gains: Pick<Gains, 'isNew'>,
+    private readonly added: AddedPartitions,
     private readonly subscription: Pick<Subscription, 'strategies'>,
   ) {
     this.unitWarnings = new UnitWarnings(reporter)
@@ -150,11 +148,11 @@ export class Leader {
       if (isSticky(strategy) && this.subscription.strategies.some(isSticky))
         this.unitWarnings.check(request, previous.protocol)
       const { generation } = this.round
-      const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
+      const counting = this.owners.after(plan, generation, group.members, current.topics, this.added.isSinceLastRound)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       const { moved: _, ...planReport } = plan.report
       return {
-        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
+        assignments: await runInSlices(this.encode(plan, strategy, group.askers), yieldToEventLoop),
         report: {
           ...planReport,
           ...ownerChanges,
@@ -216,11 +214,18 @@ export class Leader {
     const members: MemberHistory[] = []
     const allTopics = new Set<string>()
     const tools = consoleConsumersOf(joined)
+    /** The members that have sent `handled`. */
+    const askers = new Set<string>()
     for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
       const subscription = decodeSubscription(memberMetadata, names)
       const { rackId } = subscription
       const topics = tools.has(memberId) ? [] : subscription.topics
-      const { problem, ...claims } = claimsOf(subscription, strategy, names)
+      const { problem, handled, ...claims } = claimsOf(subscription, strategy, names)
+      if (handled) {
+        const subscribed = new Set(topics)
+        this.added.noteHandled(handled.filter(({ topic }) => subscribed.has(topic)))
+        askers.add(memberId)
+      }
       // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
       if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
       if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
@@ -231,10 +236,11 @@ export class Leader {
       members.push({ memberId, topics, ...claims, instanceId, rackId, ...history })
       yield
     }
-    return { members, unreadable, tools, topics: allTopics }
+    return { members, unreadable, tools, askers, topics: allTopics }
   }
 
-  private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
+  private *encode(plan: Plan, strategy: Strategy, askers: ReadonlySet<string>): Work<MemberAssignment[]> {
+    const allHandled = this.added.handled
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
     const leaving = new Set(plan.report.handOver?.leaving)
@@ -247,15 +253,18 @@ export class Leader {
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
       // the start. Under `sticky` the list stays empty, as some clients would mistake it for their own partitions.
       const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
-        this.cluster.wasAdded(topic, id),
+        this.added.isListed(topic, id),
       )
+      const handled = strategy !== 'sticky' || askers.has(memberId) ? allHandled : []
       const roles = {
         waiting: waiting.has(memberId),
         leaving: leaving.has(memberId),
         hasSuccessor: succeeded.has(memberId),
         isOwed: assigned.length === 0 && plan.withheld(memberId).length > 0,
       }
-      entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
+      entries.push(
+        entryOf(memberId, { partitions: assigned, added, handled, ...roles, incoming: plan.incoming(memberId) }),
+      )
       yield
     }
     return entries

@@ -1,6 +1,7 @@
 // The steps that a member takes after its SyncGroup has succeeded, on either loop, in their order.
 
 import type { JoinGroupResponse } from '../cluster/requests'
+import { partitionsWhere } from '../planner/partition-lists'
 import {
   type AssignmentExtension,
   decodeAssignment,
@@ -13,7 +14,7 @@ import type { Round, SyncedRound } from '../report/reporter'
 import { now } from '../support/timing'
 import type { Assignment } from './assignment'
 import type { GroupPlan } from './leader'
-import { isStockMember } from './moves/who-counts'
+import { countedByNewOwner, isStockMember } from './moves/who-counts'
 import type { LastAssignment } from './subscription'
 import { reportSplitUnit } from './units'
 
@@ -53,7 +54,9 @@ export function readAssignment(
     )
   const added = subscription.subscribed(extension.added)
   const incoming = subscription.subscribed(extension.incoming)
-  return { received, assigned: subscription.subscribed(received), extension: { ...extension, added, incoming } }
+  const handled = subscription.subscribed(extension.handled)
+  const assigned = subscription.subscribed(received)
+  return { received, assigned, extension: { ...extension, added, incoming, handled } }
 }
 
 interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss' | 'callbackMs'> {
@@ -69,9 +72,12 @@ export function keepAssignment(
   group: Assignment,
   { joined, synced, extension, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss, callbackMs }: Outcome,
 ): Round {
-  const { subscription, leader } = group
-  const { memberId, leaderId, joinMs } = joined
-  const gains = group.gains.count(synced.protocol, assigned, joined.claimed)
+  const { subscription, leader, cluster } = group
+  const { memberId, leaderId, joinMs, claimed } = joined
+  const notNew = partitionsWhere(assigned, (topic, id) => !cluster.added.isSinceLastRound(topic, id))
+  const claims = claimed && [claimed.partitions, subscription.revoked]
+  const gains = synced.protocol === stockName ? 0 : countedByNewOwner(notNew, claims)
+  cluster.added.roundEnded(subscription.topics, assigned, extension)
   // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
   // `Rounds.plan`). So the member goes on claiming its previous assignment.
   if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)

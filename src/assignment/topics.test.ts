@@ -56,5 +56,5 @@ test('the rack of a broker that has long been gone is forgotten, unless it still
 test('a partition is new if it is added to a topic that was created again with fewer partitions', () => {
   const { cluster } = fakeGroup()
   for (const size of [0, 2, 3]) cluster.update(metadata({ t: size }))
-  expect([1, 2].map(id => cluster.wasAdded('t', id))).toEqual([false, true])
+  expect([1, 2].map(id => cluster.added.isNew('t', id))).toEqual([false, true])
 })

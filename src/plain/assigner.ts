@@ -152,6 +152,7 @@ export class PlainAssigner {
       syncGroup: request => this.sync(coordinator, request).catch(this.member.noteLoss),
       heartbeat: request => this.member.heartbeat(request, coordinator.heartbeat(request)),
       offsetCommit: request => this.member.watch(request, this.starts.commit(coordinator, request)),
+      offsetFetch: request => this.starts.watchOffsets(coordinator.offsetFetch(request)),
       leaveGroup: request => this.member.leave(() => coordinator.leaveGroup(request)),
     })
 

@@ -16,7 +16,7 @@ export class KafkaJSMetadata extends KnownTopics {
   }
 
   catchUp(): void {
-    this.updateTopics(this.latest?.topicMetadata ?? [])
+    this.updateTopics(this.latest?.topicMetadata ?? [], true)
   }
 
   /**

@@ -1,5 +1,5 @@
 import { byName, nameOf } from '../cluster/by-topic'
-import type { Broker, FetchRequest } from '../cluster/requests'
+import type { Broker, FetchRequest, PartitionResults } from '../cluster/requests'
 import type { KafkaJSCluster } from '../kafkajs/internals'
 import { type Step, viewOf } from '../kafkajs/steps'
 import { namesOf } from '../planner/partition-lists'
@@ -10,43 +10,58 @@ import { type KafkaJSMetadata, requestMetadata } from './metadata'
  * Decides where a partition without a committed offset starts. With `fromBeginning: false`, kafkajs starts it at the
  * log's end after every join, and skips what was produced meanwhile. Here, a member that keeps the partition goes on
  * where it was, and a partition that was added to its topic starts at its first record.
+ *
+ * Both would repeat records for a service that never commits, and a plain assigner cannot see `autoCommit`. So a member
+ * that has had records and has seen no commit starts as kafkajs does.
  */
 export class Starts {
   /** The next offset of each partition that this member reads without a commit. */
   private readonly positions = new Map<string, string>()
-  /** The partitions for which this member has committed. kafkajs asks for those only after a seek or a reset. */
+  /** The partitions that this member has seen a commit for. kafkajs asks for those only after a seek or a reset. */
   private readonly committed = new Set<string>()
-  /** The size of each topic after this member's first round. Older partitions can have records from before the group. */
-  private readonly firstSizes = new Map<string, number>()
+  /** The size of each topic after the last round, for as long as the member has seen no commit. */
+  private readonly lastSizes = new Map<string, number>()
+  private hasRecords = false
+  private hasSeenCommit = false
 
-  constructor(private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'wasAdded'>) {}
+  constructor(private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'added'>) {}
 
   /** For a `run()` of the service, which may have reset or deleted the group's offsets since its `stop()`. */
   beginAnew(): void {
-    this.firstSizes.clear()
+    this.metadata.added.forgetSizes()
   }
 
   synced({ before, assigned, afterLoss }: Round, topics: readonly string[], coordinator: Broker): void {
+    const { added } = this.metadata
     const [had, has] = [new Set(namesOf(afterLoss ? [] : before)), new Set(namesOf(assigned))]
     for (const name of this.positions.keys()) if (!had.has(name) || !has.has(name)) this.positions.delete(name)
 
+    // Another member may have read what existed after the last round, and no commit would show that.
+    if (!this.hasSeenCommit) for (const [topic, size] of this.lastSizes) added.age(topic, size)
     // kafkajs' own metadata can be minutes old. If the request fails, the next round repeats it.
-    const unknown = topics.filter(topic => !this.firstSizes.has(topic))
-    if (unknown.length > 0) this.readSizes(unknown, coordinator).catch(() => {})
+    const isIdle = !this.hasSeenCommit && !this.hasRecords
+    const due = topics.filter(topic => isIdle || added.oldSize(topic) === undefined)
+    if (due.length > 0) this.readSizes(due, coordinator).catch(() => {})
   }
 
   private async readSizes(topics: string[], coordinator: Broker): Promise<void> {
-    for (const { topic, partitionMetadata } of (await requestMetadata(coordinator, topics)).topicMetadata)
-      if (partitionMetadata.length > 0) this.firstSizes.set(topic, partitionMetadata.length)
+    for (const { topic, partitionMetadata } of (await requestMetadata(coordinator, topics)).topicMetadata) {
+      this.metadata.added.noteSize(topic, partitionMetadata.length)
+      this.lastSizes.set(topic, partitionMetadata.length)
+    }
   }
 
   readonly fetchTopicsOffset: Step<KafkaJSCluster['fetchTopicsOffset']> = async (lookUp, queries) => {
     this.metadata.catchUp()
+    if (this.hasRecords && !this.hasSeenCommit) {
+      this.positions.clear()
+      return lookUp(queries)
+    }
     const fromEnd = queries.filter(({ fromBeginning }) => !fromBeginning)
     const added = fromEnd
       .map(({ topic, partitions }) => ({
         topic,
-        partitions: partitions.filter(each => this.isNew(topic, each.partition)),
+        partitions: partitions.filter(each => this.metadata.added.isNew(topic, each.partition)),
       }))
       .flatMap(query => (query.partitions.length > 0 ? { ...query, fromBeginning: true } : []))
     const [found, responses] = await Promise.all([lookUp(queries), added.length > 0 ? lookUp(added) : []])
@@ -64,10 +79,6 @@ export class Starts {
     return found
   }
 
-  private isNew(topic: string, id: number): boolean {
-    return id >= (this.firstSizes.get(topic) ?? Number.POSITIVE_INFINITY) && this.metadata.wasAdded(topic, id)
-  }
-
   /** Follows the positions in kafkajs' fetches. It changes nothing while all partitions have a commit. */
   readonly findBroker: Step<KafkaJSCluster['findBroker']> = (find, options) => {
     if (this.positions.size === 0) return find(options)
@@ -80,20 +91,44 @@ export class Starts {
         const name = nameOf(topic, partition)
         if (this.positions.has(name)) this.positions.set(name, String(fetchOffset))
       }
-    return broker.fetch(request)
+    const response = broker.fetch(request)
+    if (!this.hasRecords) response.then(this.noteRecords, () => {})
+    return response
+  }
+
+  /** kafkajs decodes the response itself, so it has `messages`. */
+  private readonly noteRecords = (response: unknown): void => {
+    const { responses } = response as PartitionResults<{ messages: unknown[] }>
+    this.hasRecords ||= responses.some(({ partitions }) => partitions.some(({ messages }) => messages.length > 0))
+  }
+
+  /** Returns the same promise, so that kafkajs gets the response no later. */
+  watchOffsets(response: ReturnType<Broker['offsetFetch']>): ReturnType<Broker['offsetFetch']> {
+    const note = ({ responses }: Awaited<typeof response>) => {
+      for (const { topic, partitions } of responses)
+        for (const { partition, offset } of partitions)
+          if (Number(offset) >= 0) this.noteCommit(topic, partition, offset)
+    }
+    response.then(note, () => {})
+    return response
   }
 
   async commit(
     coordinator: Broker,
     request: Parameters<Broker['offsetCommit']>[0],
   ): ReturnType<Broker['offsetCommit']> {
+    // A refused commit shows too that the service commits.
+    this.hasSeenCommit ||= request.topics.some(({ partitions }) => partitions.some(({ offset }) => Number(offset) >= 0))
     const response = await coordinator.offsetCommit(request)
     for (const { topic, partitions } of request.topics)
-      for (const { partition } of partitions) {
-        const name = nameOf(topic, partition)
-        this.committed.add(name)
-        this.positions.delete(name)
-      }
+      for (const { partition, offset } of partitions) this.noteCommit(topic, partition, offset)
     return response
+  }
+
+  private noteCommit(topic: string, partition: number | string, offset: unknown): void {
+    const name = nameOf(topic, partition)
+    this.hasSeenCommit ||= Number(offset) >= 0
+    this.committed.add(name)
+    this.positions.delete(name)
   }
 }

@@ -2,7 +2,8 @@ import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { decodeAssignment, encodeAssignment } from './assignment'
 import { claimsOf } from './claims'
-import { extendUserData, timeoutsIn } from './extension'
+import { extendUserData, splitUserData, timeoutsIn } from './extension'
+import { NameTable } from './names'
 import { decodeSubscription, encodeSubscription } from './subscription'
 import { strictAssignment, strictSubscription } from './testing/strict'
 import { assignmentBytes, bytesOf, stickyUserDataBytes } from './testing/write'
@@ -77,7 +78,7 @@ test('an assignment has userData only while there is something to tell, and surv
   const nothing = { added: [], waiting: false, leaving: false, hasSuccessor: false, isOwed: false, incoming: [] }
   expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing }))?.userData).toBeNull()
   const incoming = [{ topic: 't', partitions: [1], from: 'a', isRevoked: true }]
-  const told = { ...nothing, leaving: true, hasSuccessor: true, isOwed: true, incoming }
+  const told = { ...nothing, leaving: true, hasSuccessor: true, isOwed: true, incoming, handled: [] }
   const bytes = encodeAssignment({ partitions: owned, ...told })
   expect(decodeAssignment(bytes)).toEqual({ partitions: owned, extension: told, problem: null })
   bytes[bytes.length - 8] = 0x7f
@@ -97,4 +98,17 @@ test("added partitions alone make an extension, and another client's userData is
   expect(decodeAssignment(bytes).extension?.added).toEqual(owned)
   const ofPython = assignmentBytes(partitions, stickyUserDataBytes(owned, 1, 'kafka-python'))
   expect(decodeAssignment(ofPython).extension).toBeUndefined()
+})
+
+test('handled partitions are appended to both extensions, after the bytes that 92193eb5 reads', () => {
+  const handled = [{ topic: 't', ranges: [[4, 7] as const, [9, 9] as const] }]
+  const bytes = encodeAssignment({ partitions: owned, added: owned, handled })
+  expect(decodeAssignment(bytes).extension).toMatchObject({ added: owned, handled })
+  const fields = { ...extension, revoked: owned }
+  const timeouts = { sessionTimeout: 1, rebalanceTimeout: 2 }
+  const [without, withIt] = [fields, { ...fields, handled }].map(each =>
+    extendUserData(new Uint8Array(), each, timeouts),
+  )
+  expect(splitUserData(withIt!, new NameTable())).toMatchObject({ extension: { ...fields, handled }, timeouts })
+  expect(withIt!.subarray(4, without!.length - 8)).toEqual(without!.subarray(4, -8))
 })

@@ -12,7 +12,7 @@ export const neverOwned = 0
 export const isStockMember = ({ memberMetadata }: GroupMember): boolean => !memberMetadata?.[1]
 
 /**
- * The rule by which the metrics count each move once. A partition's new owner counts the move (`Gains`), because it
+ * The rule by which the metrics count each move once. A partition's new owner counts the move (`keepAssignment`), because it
  * keeps running, whereas every deploy replaces the leader. The leader counts the moves that the new owner cannot see
  * (`LastOwners`): those in its first round, which look like a new group's first assignment, and those of partitions
  * that it claims, which another member has owned meanwhile. Under kafkajs' protocol the leader counts all moves, because

@@ -38,7 +38,7 @@ test('listOf sorts by topic and partition', () => {
 test('a revoked partition that returns still waits for its callback, and stays revoked once its release has begun', () => {
   const all = new Partitions()
   const [waiting, releasing] = all.assign(orders(0, 1), 0)
-  expect(waiting).toMatchObject({ phase: 'waiting', isAnnounced: false, wasInMetadata: false, wasAdded: false })
+  expect(waiting).toMatchObject({ phase: 'waiting', isAnnounced: false, wasInMetadata: false })
   all.revokeAll()
   releasing!.isReleasing = true
   expect(all.assign(orders(0, 1), 1)).toEqual([])

@@ -34,12 +34,6 @@ export class Partition {
    * probably deleted. If it is missing before that, the metadata are just older than the group leader's.
    */
   wasInMetadata = false
-  /**
-   * True if the partition is known to be younger than its group, from the members' metadata or the group's commits.
-   * Without a committed offset it is then read from its first record, whatever `fromBeginning` says. Otherwise the
-   * records produced before its first assignment would be skipped.
-   */
-  wasAdded = false
 
   constructor(
     readonly topic: string,

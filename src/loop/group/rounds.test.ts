@@ -54,7 +54,7 @@ test('a partition is read from its start if the leader or this member has seen i
   const { round, cluster } = start()
   cluster.update(metadata({ t: 5 }))
   const { gained } = await round(synced(t(2, 3, 4), { added: t(3) }))
-  expect(gained.map(({ wasAdded }) => wasAdded)).toEqual([false, true, true])
+  expect(gained.map(({ id }) => cluster.added.isNew('t', id))).toEqual([false, true, true])
 })
 
 test('onWarmUp gets no topic to which the consumer has not subscribed', async () => {

@@ -10,7 +10,7 @@ import {
   retriableError,
 } from '../../cluster/failures'
 import type { JoinGroupResponse } from '../../cluster/requests'
-import { namesOf, subtract } from '../../planner/partition-lists'
+import { subtract } from '../../planner/partition-lists'
 import { canonicalPartitions, cooperativeName, stockName } from '../../protocol'
 import { type RoundTimes, unknownTimes } from '../../report/finished-rebalance'
 import { now } from '../../support/timing'
@@ -163,13 +163,9 @@ export class Rounds {
   /** Makes the round's assignment this member's, as `Partitions.assign()` describes. */
   apply({ joined, plan, assignment, synced, syncSentAt }: Synced, mustStay?: (partition: Partition) => boolean) {
     const { membership } = this
-    const { subscription, partitions, cluster } = this.group
+    const { subscription, partitions } = this.group
     const { received, assigned, extension } = readAssignment(this.group, assignment)
     const gained = partitions.assign(assigned, synced.generation, mustStay)
-    // Partitions that were recently added to their topic are read from their first record. A new member cannot tell
-    // that from its own metadata, so the leader lists these partitions in the assignment's userData.
-    const added = new Set(namesOf(extension.added))
-    for (const each of gained) if (added.has(each.name) || cluster.wasAdded(each.topic, each.id)) each.wasAdded = true
     const round = keepAssignment(this.group, {
       joined,
       synced,

@@ -102,6 +102,7 @@ export class ConsumeLoop implements PartitionConsumer {
       return
     }
     if (isAll) this.run.cluster.refreshIfOld()
+    if (isAll) this.run.inBackground(() => this.lookups.groupCommits.recheck())
     for (const state of changed) {
       this.retries.update(state)
       this.seeks.update(state)

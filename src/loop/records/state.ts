@@ -5,8 +5,8 @@ import type { InBackground } from '../../support/background'
 import { now, timers } from '../../support/timing'
 import type { Coordinator } from '../group/coordinator'
 import type { Membership } from '../group/membership'
+import { CommitMetadata } from './commits/commit-metadata'
 import type { PartitionState } from './partition-state'
-import { PartitionCounts } from './positions/partition-counts'
 import type { Service } from './service'
 
 /** How often all partitions are looked at, for the changes that wake nobody, such as the expiry of a read replica. */
@@ -37,7 +37,7 @@ export class RunState {
    * a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
-  readonly partitionCounts: PartitionCounts
+  readonly commitMetadata: CommitMetadata
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false
   /**
@@ -71,7 +71,7 @@ export class RunState {
     /** Stops the consumer with this error, and makes kafkajs emit its CRASH event. */
     readonly crash: (error: unknown) => void,
   ) {
-    this.partitionCounts = new PartitionCounts(service, cluster)
+    this.commitMetadata = new CommitMetadata(service, cluster)
   }
 
   get isStopped(): boolean {

@@ -46,8 +46,8 @@ interface Pending extends Commit {
   readonly callbacks: Callback[]
   backoff: Backoff
   isBackingOff: boolean
-  /** Whether it was last sent with the package's metadata (see `PartitionCounts`). */
-  hasCount: boolean
+  /** Whether it was last sent with the package's metadata (see `CommitMetadata`). */
+  hasMetadata: boolean
 }
 
 /**
@@ -125,7 +125,7 @@ export class CommitQueue {
         callbacks: [callback],
         backoff: new Backoff(),
         isBackingOff: false,
-        hasCount: false,
+        hasMetadata: false,
       })
     else if (!pending.callbacks.includes(callback)) pending.callbacks.push(callback)
     this.unchecked.add(name)
@@ -161,11 +161,11 @@ export class CommitQueue {
   }
 
   private async request(commits: readonly Pending[]): Promise<void> {
-    const { coordinator, partitionCounts } = this.run
+    const { coordinator, commitMetadata } = this.run
     const { identity } = coordinator
     const topics = byTopic(commits, pending => {
-      const entry = partitionCounts.addTo(pending.topic, pending.entry)
-      pending.hasCount = entry !== pending.entry
+      const entry = commitMetadata.addTo(pending.topic, pending.entry)
+      pending.hasMetadata = entry !== pending.entry
       return entry
     })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
@@ -198,9 +198,9 @@ export class CommitQueue {
   }
 
   private failed(pending: Pending, error: unknown): void {
-    const { membership, cluster, coordinator, reporter, partitionCounts, stoppedAt } = this.run
-    if (pending.hasCount && typeOf(error) === 'OFFSET_METADATA_TOO_LARGE') {
-      partitionCounts.refused()
+    const { membership, cluster, coordinator, reporter, commitMetadata, stoppedAt } = this.run
+    if (pending.hasMetadata && typeOf(error) === 'OFFSET_METADATA_TOO_LARGE') {
+      commitMetadata.refused()
       reporter.featureUnavailable(
         'OffsetCommit with metadata',
         error,
@@ -271,7 +271,10 @@ export class CommitQueue {
   }
 
   private settle({ state, entry, callbacks, backoff }: Pending, error: unknown): void {
-    if (state && !error) state.committed.stored(offsetOf(entry))
+    if (state && !error) {
+      state.committed.stored(offsetOf(entry))
+      if (state.committed.offset !== null) this.run.commitMetadata.stored(state.topic, state.partition.id)
+    }
     if (!error && backoff.failures > failuresToLog) this.run.reporter.forget('commit-failed')
     for (const callback of callbacks) callback(error)
     this.changed.notify()

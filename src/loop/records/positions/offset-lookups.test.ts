@@ -9,17 +9,24 @@ import { firstCommitMs } from './rewinds'
 
 type Setting = ReturnType<typeof fakeLookups>
 
-test.each<[number, boolean, boolean, LaterLookup | null]>([
-  [0, false, false, null],
-  [-1, false, false, 'latest'],
-  [-1, true, false, 'earliest'],
-  [-1, false, true, 'earliest'],
-])('committed offset %i, fromBeginning %p, newly added %p: next lookup %p', async (offset, isFirst, wasAdded, next) => {
+test.each<[number, boolean, LaterLookup | null]>([
+  [0, false, null],
+  [-1, false, 'latest'],
+  [-1, true, 'earliest'],
+])('committed offset %i, fromBeginning %p: next lookup %p', async (offset, isFirst, next) => {
   const { a, lookUp } = fakeLookups('committed', { fromBeginning: () => isFirst })
-  a.partition.wasAdded = wasAdded
   a.backoff.failed(kafkaError(16))
   await lookUp({ committed: offset })
   expect([a.cursor.lookup, a.backoff.error]).toEqual([next, null])
+})
+
+test('a partition that was added and has no commit starts at its beginning', async () => {
+  const { run, gain, cluster, requests, lookups } = fakeLookups(null)
+  for (const size of [1, 2]) cluster.added.noteSize('t', size)
+  const b = gain(1)
+  void lookups.update([b])
+  for (const request of requests) await request.respond({ offset: '-1' })
+  expect(run.partitions.get('t-1')!.cursor.lookup).toBe('earliest')
 })
 
 test.each<[LaterLookup, Answers, number]>([

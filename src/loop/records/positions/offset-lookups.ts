@@ -9,8 +9,8 @@ import { offsetOrNull } from '../commits/committed-offset'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
-import { lookUpAdded } from './added-partitions'
 import type { Lookup, LookupTarget } from './cursor'
+import { GroupCommits } from './group-commits'
 import { known } from './known-log'
 import { lookupOverdueMs, offsetOf } from './offset-responses'
 import { OwnTransactions } from './own-transactions'
@@ -35,6 +35,7 @@ type Purpose = 'start' | 'early' | 'own-start' | 'rewind'
  */
 export class OffsetLookups {
   readonly ownTransactions = new OwnTransactions()
+  readonly groupCommits: GroupCommits
 
   constructor(
     private readonly run: RunState,
@@ -42,7 +43,9 @@ export class OffsetLookups {
     private readonly starts: Starts,
     private readonly rewinds: Rewinds,
     private readonly validation: PositionValidation,
-  ) {}
+  ) {
+    this.groupCommits = new GroupCommits(run)
+  }
 
   /**
    * Sends the offset lookups that are due, grouped by broker. Resolves when all have been answered or have failed.
@@ -127,12 +130,12 @@ export class OffsetLookups {
     })
     const results = byName({ responses: (await Promise.all(requests)).flatMap(({ responses }) => responses) })
     const mayBeAdded = states.filter(state => state.cursor.isInitializing && this.starts.needsLogEnd(state))
-    const markIfAdded = await lookUpAdded(this.run, mayBeAdded, results)
+    const isNew = await this.groupCommits.lookUpNew(mayBeAdded, results)
     return (state: PartitionState) => {
       const committed = offsetOrNull(offsetOf(results, state))
       const purpose = purposes.get(state)
-      this.run.partitionCounts.note(state.topic, results.get(state.name)!.metadata)
-      markIfAdded(state)
+      this.run.commitMetadata.read(state.topic, state.partition.id, results.get(state.name)!)
+      if (isNew(state)) this.starts.foundNew(state)
       state.backoff.succeeded()
       if (purpose === 'rewind') this.rewinds.committedFound(state, committed)
       else if (purpose === 'early') this.starts.committedFoundEarly(state, committed)

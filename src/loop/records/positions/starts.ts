@@ -22,7 +22,7 @@ const seekToEarliest = -2n
  * Decides at which offset reading starts. The first of these that applies is used:
  * 1. the offset that the service seeks to;
  * 2. the group's committed offset, as it is after `onPartitionsAssigned`;
- * 3. the start of the log, with `fromBeginning`, or if the partition was added to its topic after the group's start;
+ * 3. the start of the log, with `fromBeginning`, or if the partition is new (see `AddedPartitions`);
  * 4. the end of the log, as it was when the partition was assigned.
  *
  * In the last case, each new owner would skip the records produced before its own assignment. So with `autoCommit`, a
@@ -36,11 +36,15 @@ export class Starts {
   private readonly listedAt = new WeakMap<Partition, number>()
   /** The partitions for which the group may have had no offset, until their start is settled and committed. */
   private readonly starting = new WeakSet<PartitionState>()
+  /** The partitions that start at their beginning because they are new. */
+  private readonly added = new WeakSet<PartitionState>()
 
   constructor(
     private readonly run: RunState,
     private readonly commits: Commits,
-  ) {}
+  ) {
+    run.cluster.added.sharesHandled = !run.service.autoCommit
+  }
 
   // ---- At the assignment
 
@@ -66,6 +70,10 @@ export class Starts {
       this.endsAtAssignment.set(state, null)
       this.started(state)
     } else if (this.startsAtEnd(state)) state.cursor.logEndNeeded()
+  }
+
+  foundNew(state: PartitionState): void {
+    this.added.add(state)
   }
 
   logEndFound(state: PartitionState, end: bigint): void {
@@ -98,8 +106,8 @@ export class Starts {
     this.commits.wasReset(state)
   }
 
-  private startsAtEnd({ topic, partition }: PartitionState): boolean {
-    return !this.run.service.fromBeginning(topic) && !partition.wasAdded
+  private startsAtEnd(state: PartitionState): boolean {
+    return !this.run.service.fromBeginning(state.topic) && !this.added.has(state)
   }
 
   // ---- At a seek
@@ -173,6 +181,17 @@ export class Starts {
     // A lookup that is still in flight must not choose another start after this.
     if (cursor.isInitializing) cursor.abandoned()
     if (start !== null) this.commits.addStart(state, start)
+  }
+
+  /**
+   * Called when the member is about to give the partition up in order. In a group without commits, a new partition of
+   * which a handler has finished a record is then new no longer. After a kill or a lost membership it stays new,
+   * because the service may only have buffered that record.
+   */
+  noteIfHandled(state: PartitionState): void {
+    const { cluster, commitMetadata } = this.run
+    if (!this.added.has(state) || !state.hasUncommitted || commitMetadata.hasSeenCommit) return
+    if (this.commits.refreshed(state).offset === null) cluster.added.noteOwnHandled(state.topic, state.partition.id)
   }
 
   private started(state: PartitionState): void {

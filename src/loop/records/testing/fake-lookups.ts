@@ -44,5 +44,5 @@ export function fakeLookups(lookup: LaterLookup | 'committed' | null, options?: 
     }
     return new Set(requests.map(questionOf))
   }
-  return { ...fake, a, update, lookUp, requestFor }
+  return { ...fake, a, lookups, update, lookUp, requestFor }
 }

@@ -1,4 +1,5 @@
 import { jest } from '@jest/globals'
+import { AddedPartitions } from '../../../cluster/added-partitions'
 import type { ByTopic, FetchedPartition, FetchSettings } from '../../../cluster/requests'
 import type { Batch } from '../../../kafkajs/batch'
 import { unguarded } from '../../../support/background'
@@ -168,7 +169,7 @@ export function fakeRun(options: Options = {}) {
     partitions: () => leaders,
     refresh: jest.fn(),
     refreshIfOld: jest.fn(),
-    oldSize: () => undefined,
+    added: new AddedPartitions({ partitions: () => leaders, maxAgeMs: 300_000 }),
     maxAgeMs: 300_000,
   }
   const reporter = { warnOnce: jest.fn(), featureUnavailable: jest.fn(), forget: jest.fn() }

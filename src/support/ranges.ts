@@ -1,0 +1,24 @@
+/** A set of partition ids, as inclusive ranges in ascending order. */
+export type Ranges = readonly (readonly [first: number, last: number])[]
+
+export interface TopicRanges {
+  readonly topic: string
+  readonly ranges: Ranges
+}
+
+/** How many ranges of one topic are sent to the group or read from it. Each commit and assignment may repeat them. */
+export const maxRanges = 32
+
+export const includes = (ranges: Ranges, id: number): boolean =>
+  ranges.some(([first, last]) => first <= id && id <= last)
+
+/** The ranges of `more` may overlap and come in any order. */
+export function union(ranges: Ranges, more: Ranges): Ranges {
+  const merged: [number, number][] = []
+  for (const [first, last] of [...ranges, ...more].sort(([a], [b]) => a - b)) {
+    const previous = merged.at(-1)
+    if (previous && first <= previous[1] + 1) previous[1] = Math.max(previous[1], last)
+    else if (first <= last) merged.push([first, last])
+  }
+  return merged
+}
