@@ -14,10 +14,14 @@ const integerOrNull = (value: unknown): number | null => (value === null ? null 
 const duration = (value: unknown, fallback: number): number =>
   integer(value) > 0 ? Math.min(integer(value), maxDelayMs) : fallback
 
-/** Reads an option without which kafkajs would consume nothing. Throws unless it is a positive number. */
-function positive(name: string, value: unknown): number {
-  if (integer(value) > 0) return integer(value)
-  throw invalidOption(name, `kafkajs option "${name}" must be a number, 1 or more, got ${describeValue(value)}`)
+/** A request has 32 bits for each size and time. */
+const int32 = { min: -(2 ** 31), max: 2 ** 31 - 1 }
+
+/** Reads an option with which kafkajs would consume nothing if it is below `min`, or does not fit into a request. */
+function atLeast(min: number, name: string, value: unknown): number {
+  if (integer(value) >= min && integer(value) <= int32.max) return integer(value)
+  const range = `a number from ${Math.max(0, min)} to ${int32.max}`
+  throw invalidOption(name, `kafkajs option "${name}" must be ${range}, got ${describeValue(value)}`)
 }
 
 export const metadataMaxAgeOf = ({ brokerPool }: KafkaJSCluster): number =>
@@ -25,7 +29,7 @@ export const metadataMaxAgeOf = ({ brokerPool }: KafkaJSCluster): number =>
 
 export const groupConfigOf = (group: Pick<Runner['consumerGroup'], keyof GroupConfig>): GroupConfig => ({
   groupId: group.groupId,
-  sessionTimeout: positive('sessionTimeout', group.sessionTimeout),
+  sessionTimeout: atLeast(1, 'sessionTimeout', group.sessionTimeout),
   rebalanceTimeout: duration(group.rebalanceTimeout, 60_000),
 })
 
@@ -40,14 +44,14 @@ export function settingsOf(runner: Runner) {
     loop: {
       topics: group.topicsSubscribed,
       fetch: {
-        maxWaitTime: integer(group.maxWaitTime),
-        minBytes: integer(group.minBytes),
-        maxBytes: integer(group.maxBytes),
+        maxWaitTime: atLeast(int32.min, 'maxWaitTimeInMs', group.maxWaitTime),
+        minBytes: atLeast(int32.min, 'minBytes', group.minBytes),
+        maxBytes: atLeast(0, 'maxBytes', group.maxBytes),
         isolationLevel: group.isolationLevel,
         rackId: String(group.rackId ?? ''),
       },
-      maxBytesPerPartition: integer(group.maxBytesPerPartition),
-      concurrency: positive('partitionsConsumedConcurrently', concurrencyOf(runner)),
+      maxBytesPerPartition: atLeast(0, 'maxBytesPerPartition', group.maxBytesPerPartition),
+      concurrency: atLeast(1, 'partitionsConsumedConcurrently', concurrencyOf(runner)),
       autoCommit: Boolean(runner.autoCommit),
       // An interval of NaN never elapses in kafkajs, whereas a threshold of NaN is always reached.
       autoCommitInterval: Number.isNaN(Number(group.autoCommitInterval))

@@ -25,5 +25,9 @@ export const isLegacy = (batches: Buffer): boolean => batches[batchAt.magic] !==
 
 export const endOfBatch = (view: DataView, at: number): number => at + batchAt.body + view.getInt32(at + batchAt.length)
 
+/** The size of the first of these whole record batches; 0 if there is none. */
+export const firstBatchBytes = (batches: Buffer): number =>
+  batches.length < batchAt.body ? 0 : batchAt.body + batches.readUInt32BE(batchAt.length)
+
 /** A DataView reads integers faster than a Buffer does. */
 export const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

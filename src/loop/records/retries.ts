@@ -6,6 +6,8 @@ import type { Cursor } from './positions/cursor'
 import type { Attempt } from './service'
 import type { RunState } from './state'
 
+export type RetryRank = 'first' | 'last' | undefined
+
 /**
  * A series of consecutive errors of one partition's handler, or of its `onPartitionsAssigned`. kafkajs' retrier counts
  * the errors and sets the delays between the attempts.
@@ -15,6 +17,8 @@ class Streak {
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
   /** The earliest time of the next attempt, by `now()`. */
   dueAt = 0
+  /** True once kafkajs' retrier has given up; see `postpone()`. */
+  isPostponed = false
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven = false
   /**
@@ -126,6 +130,7 @@ export class Retries {
    */
   private async postpone(crash: unknown, attempts: number, state: PartitionState, streak: Streak): Promise<void> {
     const { run } = this
+    streak.isPostponed = true
     for (let i = 0; i < attempts; i++) {
       streak.dueAt = now() + run.service.fetch.maxWaitTime
       try {
@@ -183,6 +188,16 @@ export class Retries {
   mayAttemptOrWake(state: PartitionState): boolean {
     const streak = this.streaks.get(state)
     return !streak || (streak.attempt !== null && this.run.isDueOrWake(streak.dueAt))
+  }
+
+  /**
+   * Whether the partition's retry goes before or after the other partitions; undefined if it has not failed. The
+   * retrier's own attempts go first, so that a passing error causes no stall in a backlog. The postponed ones go last,
+   * as each retry does in kafkajs, so that a consumer outlasts the same outages.
+   */
+  rankOf(state: PartitionState): RetryRank {
+    const streak = this.streaks.get(state)
+    return streak && (streak.isPostponed ? 'last' : 'first')
   }
 
   /** The opposite of `mayAttemptOrWake()`, for an observer, which must not wake the consume loop. */

@@ -25,6 +25,8 @@ const sharedMs = 5000
 const joinGroup = { apiKey: 11, issuesIdsSince: 4 }
 /** Fetch version 15 came with Kafka 3.5. No version reveals the earlier releases that have the fix of KAFKA-14009. */
 const sinceKafka35 = { apiKey: 1, apiVersion: 15 }
+/** Metadata version 11 came with Kafka 2.8. */
+const sinceKafka28 = { apiKey: 3, apiVersion: 11 }
 
 /** The connection for which a socket sends a request. */
 export interface Sender {
@@ -257,6 +259,7 @@ export class Socket {
     this.usedAt = now()
     broker.issuesMemberIds = (broker.versions?.[joinGroup.apiKey]?.maxVersion ?? 0) >= joinGroup.issuesIdsSince
     broker.updatesTimeouts = (broker.versions?.[sinceKafka35.apiKey]?.maxVersion ?? 0) >= sinceKafka35.apiVersion
+    broker.rotatesFetchSessions = (broker.versions?.[sinceKafka28.apiKey]?.maxVersion ?? 0) >= sinceKafka28.apiVersion
     broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
     broker.offsetFetch = withStableOffsets(broker)
     Object.assign(broker, recordRequestsOf(broker, wire, this.notePartitionErrors))

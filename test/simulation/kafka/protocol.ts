@@ -45,8 +45,9 @@ export const requests = {
   ApiVersions: api(18, 2, {}),
   SaslHandshake: api(17, 1, { mechanism: string }),
   SaslAuthenticate: api(36, 1, {}),
-  // Version 9 tells a client that the epochs can be trusted. No client here sends more than 7.
-  Metadata: api(3, 6, { topics: [string] }, { max: 9, flexibleSince: 9 }),
+  // Version 9 tells a client that the epochs can be trusted, and 11 that the broker is at least Kafka 2.8. No client
+  // here sends more than 7.
+  Metadata: api(3, 6, { topics: [string] }, { max: 11, flexibleSince: 9 }),
   ListOffsets: api(2, 2, { replica: int32, readCommitted: int8, topics: byTopic({ timestamp: int64 }) }),
   OffsetForLeaderEpoch: api(23, 3, { replica: int32, topics: byTopic({ currentEpoch: int32, epoch: int32 }) }),
   // Version 15 tells a client that the broker is at least Kafka 3.5. No client here sends more than 11.

@@ -3,7 +3,7 @@ import { backoffMs } from '../../../cluster/failures'
 import { now } from '../../../support/timing'
 import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, kafkaError, needLookup, type Options, records } from '../testing/fake-run'
-import { BrokerFetcher, fetchOverdueMs, lingerMs, shortWait, timerErrorMs } from './broker-fetcher'
+import { BrokerFetcher, fetchOverdueMs, lingerMs, shortWait, startTogetherMs, timerErrorMs } from './broker-fetcher'
 
 /** Makes a fetcher and partitions without a backlog. `sent()` has each Fetch's partitions and wait, as `0,1 5000`. */
 function start(options?: Options) {
@@ -95,7 +95,8 @@ test.each<[string, number, (setting: Setting) => unknown, number[] | undefined]>
   ['a backlog', 0, ({ b }) => b.cursor.backlogSeen(true), [0, 5000]],
   ['a lookup', 500, ({ b }) => needLookup(b, 'latest'), [1, minMs]],
   ['a lookup of the log start', 500, ({ b, c }) => [needLookup(b, 'earliest'), needLookup(c, 'latest')], undefined],
-  ['a lookup of the log start', 1, ({ b }) => needLookup(b, 'earliest'), [1, minMs]],
+  ['a lookup of the log start', 1, ({ b }) => needLookup(b, 'earliest'), undefined],
+  ['a slow one', 1, ({ b }) => [needLookup(b, 'earliest'), jest.advanceTimersByTime(startTogetherMs)], [1, minMs]],
   ['a failed lookup', 500, ({ b }) => [needLookup(b, 'earliest'), b.backoff.waitUntil(1)], [500, 5000]],
   ['a lookup behind a handler', 500, ({ b, occupy }) => [occupy(b), needLookup(b, 'bounds')], [500, 5000]],
   ['a paused lookup', 500, ({ b, paused }) => [paused.add(1), needLookup(b, 'earliest')], [500, 5000]],
@@ -171,8 +172,10 @@ test.each([
 ])('a Fetch in flight counts towards maxBytes for each backlog (%#)', (hasBacklog, maxBytes, fetches) => {
   const { a, b, c, update, occupy, requests } = start({ maxBytes })
   occupy(c)
+  a.cursor.bufferOutdated()
   a.cursor.backlogSeen(hasBacklog)
   update(a)
+  b.cursor.bufferOutdated()
   update(a, b)
   expect(requests).toHaveLength(fetches)
 })

@@ -2,10 +2,11 @@ import type { Connection } from '../../../cluster/connection'
 import type { Address, FetchResponse } from '../../../cluster/requests'
 import { Alarm, OverdueWatch } from '../../../support/alarm'
 import { now } from '../../../support/timing'
+import { firstBatchBytes } from '../../decoding/batch-format'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
-import { fetchBudget } from './fetch-budget'
+import { type Budget, fetchBudget } from './fetch-budget'
 import { FetchEvents } from './fetch-events'
 import { advances, FetchResults } from './fetch-results'
 import { FetchSession } from './fetch-session'
@@ -24,12 +25,21 @@ export const shortWait = { minMs: 10, maxMs: 200 }
 export const fetchOverdueMs = 500
 /** A broker's timer is inexact, so an empty Fetch response may come this much before `maxWaitTime` is over. */
 export const timerErrorMs = 2
+/**
+ * How long a partition that has kept up waits for the broker's rotation, if backlogs have filled a response before it.
+ * Behind slow handlers, its turn could take minutes to come.
+ */
+const passedOverMs = 500
+/** The longest that the first Fetch of a partition waits for the start offsets of the others. */
+export const startTogetherMs = 1000
 
 interface FetchConnection {
   readonly connection: Connection
   readonly session: FetchSession
   /** Whether the session's latest request is in flight. */
   isBusy: boolean
+  /** The most that the latest request can return, unless its first record batch is larger. */
+  maxBytes: number
   /** The throttle time of the last response, for which the next request may be held back. */
   throttleMs: number
 }
@@ -40,18 +50,12 @@ const isInFlight = ({ isBusy, session }: FetchConnection, state: PartitionState)
 const none: ReadonlySet<PartitionState> = new Set()
 
 /** Which active partitions of one broker can be fetched at this moment, and with which size limits. */
-interface Demand {
+interface Demand extends Budget<PartitionState> {
   /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off. */
   readonly wanted: readonly PartitionState[]
-  /** The partitions in `wanted` for which there is room (`fetchBudget`). */
-  readonly fetchable: readonly PartitionState[]
-  /** Whether there are quiet partitions, and room for their records. There is if any other partition is fetchable. */
-  readonly includesQuiet: boolean
-  /** Whether the buffers have no room for prefetching. */
-  readonly isFull: boolean
   /** Whether the start offsets of further partitions are being looked up. */
   readonly isStarting: boolean
-  readonly size: { minBytes: number; maxBytes: number }
+  readonly minBytes: number
 }
 
 /**
@@ -79,6 +83,8 @@ export class BrokerFetcher {
   hasNews = false
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
+  /** The largest first record batch of a partition, in the latest response that had any. */
+  private recordBatchBytes = 0
   /**
    * When `shortPoll()` first skipped a partition, which now waits for the next long poll; null if none. `longPoll()`
    * subtracts the elapsed time from its own wait, so the partition waits at most `maxWaitTimeInMs` in all.
@@ -91,6 +97,7 @@ export class BrokerFetcher {
    * the next Fetch because of that.
    */
   private early = { count: 0, pausedUntil: 0 }
+  private rotatesSessions = false
   private isClosed = false
 
   constructor(
@@ -98,18 +105,15 @@ export class BrokerFetcher {
     private readonly run: RunState,
     private readonly retries: Retries,
   ) {
-    this.main = {
+    const connect = (hasSession: boolean): FetchConnection => ({
       connection: run.cluster.connect(address),
-      session: new FetchSession(run, true),
+      session: new FetchSession(run, hasSession),
       isBusy: false,
+      maxBytes: 0,
       throttleMs: 0,
-    }
-    this.second = {
-      connection: run.cluster.connect(address),
-      session: new FetchSession(run, false),
-      isBusy: false,
-      throttleMs: 0,
-    }
+    })
+    this.main = connect(true)
+    this.second = connect(false)
     this.events = new FetchEvents(address.nodeId, run)
     this.results = new FetchResults(address.nodeId, run, retries)
   }
@@ -191,15 +195,11 @@ export class BrokerFetcher {
     const wanted = running.filter(({ cursor, backoff }) => !cursor.lookup && this.run.isDueOrWake(backoff.retryAt))
     // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
     const starting = running.filter(state => state.cursor.lookup && state.lookupDueAt === 0 && !turns.has(state.name))
-    const { expectedBytes } = this
-    const { fetchable, maxBytes, isFull, takesCaughtUp } = fetchBudget(service, {
-      states,
-      wanted,
-      expectedBytes,
-      idleWorkers,
-    })
     const hasQuiet = this.quiet.size > 0
-    if (isFull && (hasQuiet || wanted.some(({ buffer }) => buffer.isEmpty))) this.makeRoom(states)
+    const { inFlight, recordBatchBytes, isUrgent } = this
+    const budget = fetchBudget(service, { states, hasQuiet, wanted, isUrgent, inFlight, recordBatchBytes, idleWorkers })
+    if (budget.isFull && (hasQuiet || wanted.some(({ buffer }) => buffer.isEmpty))) this.makeRoom(states)
+    if (this.awaitsOtherStartsOrWake(wanted)) return null
     // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
     if (minBytes > 1 && starting.some(({ cursor }) => cursor.lookup === 'earliest')) return null
@@ -208,18 +208,36 @@ export class BrokerFetcher {
     // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave
     // out the partition with the backlog, and the other partitions would then wait longer than with kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
-    const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
-    return { wanted, fetchable, includesQuiet: hasQuiet && takesCaughtUp, isFull, isStarting, size }
+    return { wanted, isStarting, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes, ...budget }
+  }
+
+  private readonly isUrgent = (state: PartitionState): boolean =>
+    this.retries.rankOf(state) === 'first' ||
+    (state.buffer.keepsUp && this.run.isDueOrWake(state.buffer.backlogSince + passedOverMs))
+
+  /**
+   * Partitions with a commit know their start a round trip before those that begin at the earliest offset. If they were
+   * fetched first, a job that leaves after a few records would never reach the others.
+   */
+  private awaitsOtherStartsOrWake(wanted: readonly PartitionState[]): boolean {
+    if (wanted.length === 0 || this.respondedAt > 0 || this.main.isBusy) return false
+    const { run } = this
+    const isAwaited = (state: PartitionState) =>
+      state.cursor.lookup === 'earliest' && state.lookupDueAt === 0 && run.isWantedOrWake(state)
+    return [...run.partitions.values()].some(
+      state => isAwaited(state) && !run.isDueOrWake(state.assignedAt + startTogetherMs),
+    )
   }
 
   /** Sends a Fetch on the main connection. It normally waits at the broker up to the consumer's `maxWaitTimeInMs`. */
-  private longPoll({ wanted, fetchable, includesQuiet, isStarting, size }: Demand): void {
+  private longPoll(demand: Demand): void {
+    const { wanted, fetchable, isStarting } = demand
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
     // If a short poll is fetching a partition that may have a backlog, leave it out, or its records would come twice.
     // Keep the short poll's other partitions in, so that they are still being fetched after it has returned.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
-    if (!this.isNeededOrWake(due, includesQuiet)) return
+    if (!this.isNeededOrWake(due, demand, demand.takesQuiet && this.quiet.size > 0)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
     // Shorten the wait if other partitions may need this connection soon. That is so if this Fetch leaves partitions
@@ -227,11 +245,12 @@ export class BrokerFetcher {
     if (second.isBusy && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
-    this.run.inBackground(() => this.fetch(main, due, this.quiet, size, waitMs))
+    this.run.inBackground(() => this.fetch(main, due, this.quiet, demand, waitMs))
   }
 
   /** Sends a Fetch with a short wait on the second connection, for partitions the main connection is not fetching. */
-  private shortPoll({ wanted, fetchable, isFull, size }: Demand): void {
+  private shortPoll(demand: Demand): void {
+    const { wanted, fetchable, isFull } = demand
     const { maxWaitTime, minBytes } = this.run.service.fetch
     const lacking = fetchable.filter(state => !isInFlight(this.main, state))
     // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So
@@ -249,17 +268,17 @@ export class BrokerFetcher {
     // has to wait until this connection is free again.
     const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
     const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
-    if (this.isNeededOrWake(due))
-      this.run.inBackground(() => this.fetch(this.second, due, none, size, Math.min(waitMs, maxWaitTime)))
+    if (this.isNeededOrWake(due, demand))
+      this.run.inBackground(() => this.fetch(this.second, due, none, demand, Math.min(waitMs, maxWaitTime)))
   }
 
   /**
    * Whether a Fetch is due. It is due at once if a partition may have a backlog. It is also due if a partition's buffer
-   * is empty, but while all workers are busy only after `lingerMs`.
+   * is empty, or if it waits for its turn behind backlogs, but while all workers are busy only after `lingerMs`.
    */
-  private isNeededOrWake(states: readonly PartitionState[], includesQuiet = false): boolean {
+  private isNeededOrWake(states: readonly PartitionState[], { isFull }: Demand, includesQuiet = false): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
-    if (!includesQuiet && !states.some(({ buffer }) => buffer.isEmpty)) return false
+    if (!includesQuiet && !states.some(({ buffer }) => buffer.isEmpty || isFull)) return false
     if (this.run.idleWorkers > 0 || now() >= this.respondedAt + lingerMs) return true
     this.linger.ringBy(this.respondedAt + lingerMs)
     return false
@@ -274,16 +293,14 @@ export class BrokerFetcher {
     return this.run.isWantedOrWake(state) && this.retries.mayAttemptOrWake(state)
   }
 
-  /** The Fetch requests in flight are expected to return a full batch for each partition with a backlog. */
-  private get expectedBytes(): number {
-    const { main, second } = this
-    let batches = 0
-    for (const state of this.active) {
-      if (!state.buffer.hasBacklog) continue
-      if (main.isBusy && main.session.includes(state)) batches++
-      if (second.isBusy && second.session.includes(state)) batches++
+  /** A Fetch is planned only while a connection is free, so at most one other is in flight. */
+  private get inFlight() {
+    const { session, isBusy, maxBytes } = this.main.isBusy ? this.main : this.second
+    if (!isBusy) return { maxBytes: 0, backlogs: 0 }
+    return {
+      maxBytes,
+      backlogs: this.active.filter(state => state.buffer.hasBacklog && session.includes(state)).length,
     }
-    return batches * this.run.service.maxBytesPerPartition
   }
 
   /**
@@ -301,31 +318,24 @@ export class BrokerFetcher {
     via: FetchConnection,
     due: readonly PartitionState[],
     quiet: ReadonlySet<PartitionState>,
-    { minBytes, maxBytes }: Demand['size'],
+    { minBytes, maxBytes, batchBytes }: Demand,
     waitMs: number,
   ) {
     const { run, overdue } = this
     const { isolationLevel, rackId } = run.service.fetch
-    const { topics, session } = via.session.next(due, quiet)
+    const { topics, session } = via.session.next(due, quiet, batchBytes)
     const sentAt = now()
     const dueMs = fetchOverdueMs + (this.retryAt > 0 ? 0 : waitMs + via.throttleMs)
     const watched = overdue.begin(dueMs, fetchOverdueMs, () => run.cluster.refresh([...via.session.all]))
     via.isBusy = true
+    via.maxBytes = Math.min(maxBytes, via.session.size * run.service.maxBytesPerPartition)
     try {
       // `mayWait` is false on a shared socket, which a long poll would block. `pace()` then spaces the requests out.
-      const response = await via.connection.send(
-        (broker, mayWait) =>
-          broker.fetch({
-            maxWaitTime: mayWait ? waitMs : 0,
-            minBytes,
-            maxBytes,
-            isolationLevel,
-            rackId,
-            topics,
-            session,
-          }),
-        'fetch',
-      )
+      const response = await via.connection.send((broker, mayWait) => {
+        this.rotatesSessions = broker.rotatesFetchSessions
+        const maxWaitTime = mayWait ? waitMs : 0
+        return broker.fetch({ maxWaitTime, minBytes, maxBytes, isolationLevel, rackId, topics, session })
+      }, 'fetch')
       if (!this.isClosed) this.received(via, response, minBytes <= 0 ? 0 : sentAt + waitMs - now())
     } catch (error) {
       if (!this.isClosed) this.failed(via.session, error)
@@ -343,14 +353,17 @@ export class BrokerFetcher {
     via.throttleMs = response.clientSideThrottleTime
     this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
     this.retryAt = 0
+    if (hasRecords) this.recordBatchBytes = 0
     this.pace(hasRecords || answers.some(({ result }) => result?.error) ? 0 : earlyByMs)
     for (const { asked, result } of answers) {
+      if (result) this.recordBatchBytes = Math.max(this.recordBatchBytes, firstBatchBytes(result.records))
       const state = this.results.stateOf(asked)
       if (!state) continue
       this.results.apply(state, result, hasRecords, via.throttleMs > 0)
       // `maxBytes` has left no room for this partition. In a session, brokers before Kafka 2.8 may keep such a
       // partition last for ever (KAFKA-12330). A new session begins in a random order.
-      if (state.buffer.hasBacklog && state.buffer.fetchOffset === asked.fetchOffset) via.session.restart()
+      const wasPassedOver = state.buffer.hasBacklog && state.buffer.fetchOffset === asked.fetchOffset
+      if (wasPassedOver && !this.rotatesSessions) via.session.restart()
       this.run.wake(state)
     }
   }

@@ -1,29 +1,46 @@
 import { expect, test } from '@jest/globals'
+import fc from 'fast-check'
 import type { Service } from '../service'
-import { fetchBudget } from './fetch-budget'
+import { fetchBudget, type Load } from './fetch-budget'
 
-const holding = (bytes: number, { mayHaveBacklog = true, resolvesInPart = false } = {}) => ({
-  buffer: { bytes, waitingBytes: bytes, isEmpty: bytes === 0, mayHaveBacklog },
+const holding = (
+  bytes: number,
+  rest: { keepsUp?: boolean; mayHaveBacklog?: boolean } = {},
+  resolvesInPart = false,
+) => ({
+  buffer: { bytes, waitingBytes: bytes, isEmpty: bytes === 0, mayHaveBacklog: true, keepsUp: false, ...rest },
   resolvesInPart,
 })
-const caughtUp = holding(0, { mayHaveBacklog: false })
+const caughtUp = (bytes = 0) => holding(bytes, { keepsUp: true, mayHaveBacklog: false })
+type State = ReturnType<typeof holding>
+type Options = Partial<Load<State> & { concurrency: number }>
 
-/** The indexes of the fetchable partitions, the Fetch's `maxBytes`, and whether the 1000 bytes of buffer are full. */
-function budget(states: (typeof caughtUp)[], { expectedBytes = 0, idleWorkers = 0, ...options } = {} as Options) {
-  const service = { fetch: { maxBytes: 1000 }, maxBytesPerPartition: 100, concurrency: 1, ...options } as Service
-  const { fetchable, maxBytes, isFull } = fetchBudget(service, { states, wanted: states, expectedBytes, idleWorkers })
-  return [fetchable.map(state => states.indexOf(state)), maxBytes, isFull]
+/** `maxBytes` is 1000, and `maxBytesPerPartition` 100. */
+function budgetOf(states: State[], { concurrency = 1, ...load }: Options = {}) {
+  const service = { fetch: { maxBytes: 1000 }, maxBytesPerPartition: 100, concurrency } as Service
+  const usual = { hasQuiet: false, isUrgent: () => false, recordBatchBytes: 0, idleWorkers: 0 }
+  return fetchBudget(service, { states, wanted: states, inFlight: { maxBytes: 0, backlogs: 0 }, ...usual, ...load })
 }
-type Options = Partial<Service & { expectedBytes: number; idleWorkers: number }>
+
+/** The indexes of the fetchable partitions, and the Fetch's `maxBytes`. */
+function budget(states: State[], options?: Options) {
+  const { fetchable, maxBytes } = budgetOf(states, options)
+  return [fetchable.map(state => states.indexOf(state)), maxBytes]
+}
 
 test('a partition is prefetched until it has nearly a full batch, but not while its handler leaves records over', () => {
-  const inPart = { resolvesInPart: true }
-  expect(budget([holding(79), holding(80), holding(1, inPart), holding(0, inPart)])).toEqual([[0, 3], 1000, false])
+  expect(budget([holding(79), holding(80), holding(1, {}, true), holding(0, {}, true)])).toEqual([[0, 3], 1000])
 })
 
-test('the buffers are full when they and the awaited responses have maxBytes', () => {
-  expect(budget([holding(900), holding(0)], { expectedBytes: 99 })).toEqual([[1], 1000, false])
-  expect(budget([holding(900), holding(0)], { expectedBytes: 100 })).toEqual([[], 100, true])
+test('the buffers are full when they and the awaited backlogs have maxBytes', () => {
+  const inFlight = { maxBytes: 100, backlogs: 1 }
+  expect([899, 900].map(bytes => budgetOf([holding(bytes), holding(0)], { inFlight }).isFull)).toEqual([false, true])
+})
+
+test('beside a long poll, a backlog gets the whole batches that there is room for', () => {
+  const inFlight = { maxBytes: 1000, backlogs: 0 }
+  expect(budget([holding(750), holding(0)], { inFlight })).toEqual([[1], 200])
+  expect(budget([holding(950), holding(0)], { inFlight })[0]).toEqual([])
 })
 
 test.each([
@@ -32,17 +49,57 @@ test.each([
   [4, 0, [], 100],
   [2, 1, [], 100],
   [50, 50, [2], 1000],
+])('full buffers get a batch for each worker without records: %i workers, %i idle', (concurrency, idle, ids, max) => {
+  expect(budget([holding(990), holding(10), holding(0)], { concurrency, idleWorkers: idle })).toEqual([ids, max])
+})
+
+test.each([
+  [50, 50, 0, 20],
+  [50, 5, 0, 100],
+  [5, 50, 0, 100],
+  [50, 50, 70, 70],
+  [50, 50, 700, 100],
 ])(
-  'full buffers get a batch for each worker that lacks records: %i workers, %i idle',
-  (concurrency, idle, ids, max) => {
-    const states = [holding(990), holding(10), holding(0)]
-    expect(budget(states, { concurrency, idleWorkers: idle })).toEqual([ids, max, true])
+  '%i workers, %i backlogs and record batches of %i make batches of %i',
+  (concurrency, length, recordBatchBytes, size) => {
+    const states = Array.from({ length }, () => holding(0))
+    expect(budgetOf(states, { concurrency, recordBatchBytes }).batchBytes).toBe(size)
   },
 )
 
-test('with eachMessage, a partition without a backlog is fetched until the buffers have twice maxBytes', () => {
-  const eachMessage = () => {}
-  expect(budget([holding(1999), holding(0), caughtUp], { eachMessage })).toEqual([[2], 100, true])
-  expect(budget([holding(2000), holding(0), caughtUp], { eachMessage })).toEqual([[], 100, true])
-  expect(budget([holding(1999), holding(0), caughtUp])).toEqual([[], 100, true])
+test('a partition that keeps up is fetched until the buffers have twice maxBytes', () => {
+  expect(budget([holding(1500), holding(0), caughtUp(), caughtUp(10)])).toEqual([[2, 3], 100])
+  expect(budget([holding(1999), holding(0), caughtUp()])).toEqual([[2], 1])
+  expect(budget([holding(2000), holding(0), caughtUp()])).toEqual([[], 0])
+})
+
+test('but not while such partitions hold so much that a backlog would never be fetched', () => {
+  expect(budget([caughtUp(1100), caughtUp(), holding(0)])[0]).toEqual([])
+  expect(budget([caughtUp(1100), caughtUp(), holding(1)])[0]).toEqual([1])
+})
+
+test('an urgent partition is fetched without the backlogs', () => {
+  const states = [holding(0), holding(0), caughtUp()]
+  expect(budget(states, { isUrgent: state => state === states[1] })).toEqual([[1, 2], 100])
+})
+
+test('no Fetch may bring the total beyond twice maxBytes, and empty buffers always leave room for one', () => {
+  const upTo = (max: number) => fc.oneof(fc.constant(0), fc.nat(max))
+  const state = fc.tuple(upTo(900), fc.boolean()).map(([bytes, keepsUp]) => (keepsUp ? caughtUp : holding)(bytes))
+  const options = fc.record({
+    concurrency: fc.integer({ min: 1, max: 100 }),
+    idleWorkers: upTo(100),
+    hasQuiet: fc.boolean(),
+    recordBatchBytes: upTo(3000),
+    inFlight: fc.record({ maxBytes: upTo(1000), backlogs: upTo(20) }),
+  })
+  fc.assert(
+    fc.property(fc.array(state, { minLength: 1, maxLength: 6 }), options, (states, load) => {
+      const { fetchable, maxBytes } = budgetOf(states, load)
+      const buffered = states.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
+      if (fetchable.length > 0) expect(buffered + load.inFlight.maxBytes + maxBytes).toBeLessThanOrEqual(2000)
+      if (buffered === 0 && load.inFlight.backlogs === 0) expect(fetchable).toEqual(states)
+    }),
+    { numRuns: 2000 },
+  )
 })

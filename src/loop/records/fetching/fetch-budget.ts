@@ -1,56 +1,94 @@
 import type { Service } from '../service'
 import type { FetchBuffer } from './fetch-buffer'
 
-/** A partition is prefetched until this share of `maxBytesPerPartition`, nearly a full batch, is in its buffer. */
-const fullShare = 0.8
+/** A partition is prefetched until this part of a batch is in its buffer. No backlog is fetched with less room. */
+const nearlyFull = 0.8
+/** The part of `maxBytes` that backlogs leave free, if the broker has partitions that go first. */
+const spared = 1 / 16
 
 interface Buffered {
-  readonly buffer: Pick<FetchBuffer, 'bytes' | 'waitingBytes' | 'isEmpty' | 'mayHaveBacklog'>
+  readonly buffer: Pick<FetchBuffer, 'bytes' | 'waitingBytes' | 'isEmpty' | 'mayHaveBacklog' | 'keepsUp'>
   readonly resolvesInPart: boolean
 }
 
 /** The partitions of one broker, and the figures that decide how much more may be fetched from that broker. */
-interface Load<State> {
-  /** The partitions that are fetched from the broker. Those without records may be left out. */
+export interface Load<State> {
+  /** The partitions that are fetched from the broker, but for the quiet ones. */
   readonly states: readonly State[]
+  readonly hasQuiet: boolean
   /** Those of `states` that are ready to be fetched if the memory limit allows. */
   readonly wanted: readonly State[]
-  /** How many bytes the Fetch requests in flight are expected to return. */
-  readonly expectedBytes: number
+  /** Whether the partition goes before the backlogs, although it may have one too. */
+  isUrgent(state: State): boolean
+  /** The Fetch that is under way, if any: the most that it can return, and how many backlogs it asks for. */
+  readonly inFlight: { readonly maxBytes: number; readonly backlogs: number }
+  /** The size of the broker's record batches, as far as it is known. */
+  readonly recordBatchBytes: number
   readonly idleWorkers: number
 }
 
+export interface Budget<State> {
+  readonly fetchable: readonly State[]
+  /** Whether there is room for the records of quiet partitions. There is if any partition is `fetchable`. */
+  readonly takesQuiet: boolean
+  /** Whether the buffers have no room for prefetching a backlog. */
+  readonly isFull: boolean
+  readonly maxBytes: number
+  /** The limit for each partition that may have a backlog. */
+  readonly batchBytes: number
+}
+
 /**
- * Limits the memory for prefetched records. Returns which of the `wanted` partitions may be fetched now, the `maxBytes`
- * of that Fetch, whether the buffers are full, and whether a partition that has caught up may be fetched.
- * Together, the buffers of a broker's partitions hold at most twice
- * the consumer's `maxBytes`, plus one batch for each handler that may run concurrently.
+ * Decides what the next Fetch may ask for. A broker's buffers and the Fetch requests under way have at most twice
+ * `maxBytes` together. Only a record batch that is larger than the room can exceed that, as a broker always returns one.
  */
 export function fetchBudget<State extends Buffered>(
-  { fetch, maxBytesPerPartition, concurrency, eachMessage }: Service,
-  { states, wanted, expectedBytes, idleWorkers }: Load<State>,
-): { fetchable: State[]; maxBytes: number; isFull: boolean; takesCaughtUp: boolean } {
-  const buffered = states.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
+  { fetch, maxBytesPerPartition, concurrency }: Service,
+  { states, hasQuiet, wanted, isUrgent, inFlight, recordBatchBytes, idleWorkers }: Load<State>,
+): Budget<State> {
+  const limit = Math.max(1, fetch.maxBytes)
+  const bytesOf = (some: readonly State[]) => some.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
+  const buffered = bytesOf(states)
+  const goesFirst = (state: State) => !state.buffer.mayHaveBacklog || isUrgent(state)
+  const first = states.filter(state => state.buffer.keepsUp || goesFirst(state))
 
-  // Case 1: the buffers hold less than `maxBytes`. Prefetch every partition whose own buffer has room.
-  if (buffered + expectedBytes < fetch.maxBytes) {
-    const hasRoom = ({ buffer, resolvesInPart }: State) =>
-      buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < fullShare * maxBytesPerPartition)
-    return { fetchable: wanted.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false, takesCaughtUp: true }
-  }
+  // With many workers, smaller batches feed them all. But a broker passes over a partition whose limit is below its next
+  // record batch, so a response would have only one.
+  const fedAtOnce = Math.min(concurrency, states.filter(({ buffer }) => buffer.mayHaveBacklog).length)
+  const share = Math.max(Math.floor(limit / Math.max(1, fedAtOnce)), recordBatchBytes)
+  const batchBytes = Math.min(maxBytesPerPartition, share)
+  const unit = Math.max(Math.min(batchBytes, limit), recordBatchBytes, 1)
+  const expected =
+    inFlight.backlogs && Math.max(Math.min(inFlight.maxBytes, inFlight.backlogs * unit), recordBatchBytes)
+  const reserved = Math.max(inFlight.maxBytes, expected)
+  const room = Math.min(limit, 2 * limit - buffered - reserved)
+  const leftFree = Math.max(reserved, hasQuiet || first.length > 0 ? Math.floor(spared * limit) : 0)
+  const backlogRoom = Math.min(limit, 2 * limit - buffered - leftFree)
+  const fitsBacklog = backlogRoom >= Math.max(nearlyFull * Math.min(unit, limit), Math.min(recordBatchBytes, limit))
+  const isFull = buffered + expected >= limit || !fitsBacklog
+  const budget = (fetchable: readonly State[], maxBytes: number): Budget<State> => ({
+    fetchable: maxBytes > 0 ? fetchable : [],
+    takesQuiet: maxBytes > 0,
+    isFull,
+    maxBytes: Math.min(maxBytes, fetch.maxBytes),
+    batchBytes,
+  })
 
-  // Case 2: the buffers are full, but the records are in so few partitions that some workers (`unfedWorkers`) have
-  // nothing to do. Fetch the partitions whose buffer is empty, but only one batch for each of these workers.
+  const withRoom = wanted.filter(
+    ({ buffer, resolvesInPart }) => buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < nearlyFull * unit),
+  )
   const empty = wanted.filter(({ buffer }) => buffer.isEmpty)
-  const withRecords = states.filter(({ buffer }) => !buffer.isEmpty)
-  const unfedWorkers = Math.min(idleWorkers, concurrency - withRecords.length)
-  const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
-  if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true, takesCaughtUp: true }
-
-  // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch partitions without a
-  // backlog. A worker can interrupt a long batch to handle their new records, so those records need not wait for the
-  // backlogs of other partitions.
-  const mayOvertake = eachMessage !== undefined && buffered < 2 * fetch.maxBytes
-  const fetchable = mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : []
-  return { fetchable, maxBytes, isFull: true, takesCaughtUp: mayOvertake }
+  // Partitions that go first must not keep the buffers full for ever, while a backlog has nothing in them.
+  const firstRoom = bytesOf(first) >= limit / 2 && !empty.every(goesFirst) ? 0 : room
+  // These get a Fetch without the backlogs, which could fill the response again.
+  const overdue = firstRoom > 0 ? withRoom.filter(state => goesFirst(state) && state.buffer.mayHaveBacklog).length : 0
+  if (fitsBacklog && overdue === 0) {
+    // Room for a part of a batch would only make a small one.
+    const wholeBatches = backlogRoom < limit && backlogRoom > unit ? backlogRoom - (backlogRoom % unit) : backlogRoom
+    if (!isFull) return budget(withRoom, wholeBatches)
+    // The records are in so few partitions that some workers have nothing to do. Each of them gets a batch.
+    const unfed = Math.min(idleWorkers, concurrency - states.filter(({ buffer }) => !buffer.isEmpty).length)
+    if (unfed > 0) return budget(empty, Math.min(wholeBatches, unfed * unit))
+  }
+  return budget(withRoom.filter(goesFirst), Math.min(firstRoom, Math.max(1, overdue) * unit))
 }

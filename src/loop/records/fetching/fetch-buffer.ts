@@ -23,8 +23,11 @@ export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add'>>
  * fetched bytes, which are what `maxBytes` limits. So the records stay encoded until a handler is about to get them.
  */
 export class FetchBuffer {
-  /** Whether the partition had more records at the broker than the last Fetch returned. Null before any response. */
-  hasBacklog: boolean | null = null
+  /** Whether its last records reached the end of the log. Newer ones that a response had no room for change nothing. */
+  keepsUp = false
+  /** When `hasBacklog` last became true, by `now()`. */
+  backlogSince = 0
+  #hasBacklog: boolean | null = null
   open: OpenBatch | null = null
   /** The size that the batch in `open` had before it was decoded. */
   openBytes = 0
@@ -39,6 +42,17 @@ export class FetchBuffer {
     /** The offset at which the partition's next Fetch begins. It is left out while the partition has no position. */
     public fetchOffset = -1n,
   ) {}
+
+  /** Whether the partition had more records at the broker than the last Fetch returned. Null before any response. */
+  get hasBacklog(): boolean | null {
+    return this.#hasBacklog
+  }
+
+  set hasBacklog(hasBacklog: boolean) {
+    if (hasBacklog && !this.#hasBacklog) this.backlogSince = now()
+    this.#hasBacklog = hasBacklog
+    this.keepsUp ||= !hasBacklog
+  }
 
   get bytes(): number {
     return this.openBytes + this.waitingBytes
@@ -72,9 +86,14 @@ export class FetchBuffer {
   add(fetched: FetchedPartition): void {
     this.waiting.push({ fetchOffset: this.fetchOffset, fetched, fetchedAt: now() })
     this.waitingBytes += fetched.records.length
+    this.keepsUp = false
     // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then
     // advances by one, because a Fetch at the same offset would return that batch again, for ever.
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
+  }
+
+  get hasDecodedAhead(): boolean {
+    return this.waiting[0]?.slices !== undefined
   }
 
   /** Starts to decode the next records before the handler needs them. A decoding error is thrown later, by `take()`. */

@@ -10,7 +10,7 @@ function start(isWanted = true) {
   const session = new FetchSession(fake.run, isWanted)
   /** Describes the next request: its session and epoch, `partition@offset`, and `-partition` for a forgotten one. */
   const next = (due: PartitionState[], ...unchanged: PartitionState[]) => {
-    const { topics, session: header } = session.next(due, new Set(unchanged))
+    const { topics, session: header } = session.next(due, new Set(unchanged), 100)
     const listed = topics.flatMap(({ partitions }) => partitions.map(each => `${each.partition}@${each.fetchOffset}`))
     const forgotten = header!.forgotten.flatMap(({ partitions }) => Array.from(partitions, id => `-${id}`))
     return [`${header!.id}/${header!.epoch}`, ...listed, ...forgotten].join(' ')

@@ -57,6 +57,10 @@ export class FetchSession {
     return this.asked.values()
   }
 
+  get size(): number {
+    return this.asked.size
+  }
+
   includes({ name, index }: PartitionState): boolean {
     return this.asked.get(name)?.index === index
   }
@@ -72,16 +76,23 @@ export class FetchSession {
     return this.isAtOffsetOf(state) && this.asked.get(state.name)!.currentLeaderEpoch === this.leaderEpochOf(state)
   }
 
-  /** Makes the next request, for the partitions `due` and `unchanged`. The latter must be `isUpToDate()`. */
+  /**
+   * Makes the next request, for the partitions `due` and `unchanged`. The latter must be `isUpToDate()`.
+   *
+   * @param batchBytes the limit for each partition that may have a backlog
+   */
   next(
     due: readonly PartitionState[],
     unchanged: ReadonlySet<PartitionState>,
+    batchBytes: number,
   ): Pick<FetchRequest, 'topics' | 'session'> {
     const { asked, id, epoch } = this
     const changed: Asked[] = []
     this.requests++
     this.due = due.map(state => {
-      if (!this.isUpToDate(state)) changed.push(this.ask(state))
+      const maxBytes = state.buffer.mayHaveBacklog ? batchBytes : this.run.service.maxBytesPerPartition
+      if (!this.isUpToDate(state) || asked.get(state.name)!.maxBytes !== maxBytes)
+        changed.push(this.ask(state, maxBytes))
       return asked.get(state.name)!
     })
     const dropped = asked.size > due.length + unchanged.size ? this.dropAllBut([...due, ...unchanged]) : []
@@ -90,7 +101,7 @@ export class FetchSession {
     return { topics: byTopic(isFull ? asked.values() : changed, each => each), session: { id, epoch, forgotten } }
   }
 
-  private ask(state: PartitionState): Asked {
+  private ask(state: PartitionState, maxBytes: number): Asked {
     const { name, topic, partition, index, buffer } = state
     const before = this.asked.get(name)
     const asked = {
@@ -100,7 +111,7 @@ export class FetchSession {
       index,
       fetchOffset: buffer.fetchOffset,
       currentLeaderEpoch: this.leaderEpochOf(state),
-      maxBytes: this.run.service.maxBytesPerPartition,
+      maxBytes,
       highWatermark: before?.highWatermark ?? -1n,
       lastStableOffset: before?.lastStableOffset ?? -1n,
       answeredIn: 0,

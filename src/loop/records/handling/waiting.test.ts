@@ -6,7 +6,7 @@ import { standstillMs, WaitingPartitions } from './waiting'
 
 /** A partition with `bytes` in its buffer, of which `openBytes` are decoded. */
 const partition = (lastTurn: number, bytes: number, openBytes = 0, index = 0) =>
-  ({ lastTurn, index, buffer: { bytes, openBytes, open: openBytes > 0 ? {} : null } }) as PartitionState
+  ({ lastTurn, index, buffer: { bytes, openBytes, keepsUp: true, open: openBytes > 0 ? {} : null } }) as PartitionState
 
 /** The order in which workers take these partitions, as their indexes in the list. `maxBytes` is 1200. */
 function order(states: PartitionState[]): number[] {
@@ -62,8 +62,32 @@ test('a change in the buffer of a waiting partition counts', () => {
   expect(nextAfter(second, { openBytes: 10 })).toBe(first)
 })
 
+test('with eachBatch, a backlog queues when it is fetched, and a partition that keeps up after its last turn', () => {
+  const waiting = new WaitingPartitions(1200, false)
+  const states = [partition(9, 1), partition(1, 1), partition(5, 1)]
+  Object.assign(states[1]!.buffer, { keepsUp: false })
+  for (const state of states) waiting.set(state, 3)
+  expect(takeAll(waiting).map(state => states.indexOf(state))).toEqual([2, 0, 1])
+})
+
+test.each([true, false])('a retry goes first, and a postponed one last (timed turns: %p)', hasTimedTurns => {
+  const waiting = new WaitingPartitions(1200, hasTimedTurns)
+  const states = [partition(5, 1), partition(1, 1), partition(9, 1)]
+  for (const [fetchedAt, retry] of ([undefined, 'last', 'first'] as const).entries()) {
+    Object.assign(states[fetchedAt]!.buffer, { fetchedAt })
+    waiting.set(states[fetchedAt]!, 3, retry)
+  }
+  expect(takeAll(waiting).map(state => states.indexOf(state))).toEqual([2, 0, 1])
+})
+
+function takeAll(waiting: WaitingPartitions): PartitionState[] {
+  const { next } = waiting
+  if (next) waiting.delete(next)
+  return next ? [next, ...takeAll(waiting)] : []
+}
+
 /** One worker serves partitions that never run out of records. Returns each partition's share of a minute, in %. */
-async function shares(...buffers: { fetchedAt: number; hasBacklog: boolean; turnMs?: number }[]): Promise<number[]> {
+async function shares(...buffers: { fetchedAt: number; keepsUp: boolean; turnMs?: number }[]): Promise<number[]> {
   useFakeTimers()
   const waiting = new WaitingPartitions(1200, true)
   const states = buffers.map((buffer, index) => {
@@ -86,8 +110,8 @@ async function shares(...buffers: { fetchedAt: number; hasBacklog: boolean; turn
   return spentMs.map(ms => Math.round(ms / 600))
 }
 
-const behind = (fetchedAt: number) => ({ fetchedAt, hasBacklog: true })
-const quiet = (turnMs: number) => ({ fetchedAt: 9, hasBacklog: false, turnMs })
+const behind = (fetchedAt: number) => ({ fetchedAt, keepsUp: false })
+const quiet = (turnMs: number) => ({ fetchedAt: 9, keepsUp: true, turnMs })
 
 test('a newer backlog gets only one turn after each standstill', async () => {
   expect(await shares(behind(2), behind(1))).toEqual([100 / (standstillMs / 100), 95])

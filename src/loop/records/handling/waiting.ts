@@ -1,5 +1,6 @@
 import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
+import type { RetryRank } from '../retries'
 
 /** A partition with a backlog may overtake older records once it has had no turn for this long. */
 export const standstillMs = 2000
@@ -7,19 +8,24 @@ export const standstillMs = 2000
 /** A waiting partition, and its buffer as of the last `set()`. */
 interface Entry {
   readonly state: PartitionState
-  readonly fetchedAt: number
+  /** Its place in the queue. The lowest comes first. */
+  readonly place: number
   readonly decodedBytes: number
+  readonly retry: RetryRank
 }
 
 const byLastTurn = ({ state: a }: Entry, { state: b }: Entry) => a.lastTurn - b.lastTurn || a.index - b.index
 
 /**
- * The partitions that have records and wait for a worker.
+ * The partitions that have records and wait for a worker. They stand in a queue, and for up to half of the time, one
+ * that cannot wait *overtakes*: a retry, before any other.
  *
- * With `eachBatch`, the least recently served partition comes first, so each gets one batch per round, as in kafkajs.
+ * With `eachBatch`, a partition goes to the back when it has had its turn, so each gets one batch per round, as in
+ * kafkajs. One that keeps up moves forward while it has no records, whereas a backlog queues only when it is fetched.
+ *
  * The turns of `eachMessage` are limited by time, and that order would let a partition fall behind if it has more or
- * slower records. So `eachMessage` gets the records in the order of their fetch. For up to half of the time, the least
- * recently served partition *overtakes*: one without a backlog, or else one that has stood still for `standstillMs`.
+ * slower records. So it gets the records in the order of their fetch, and the least recently served partition may
+ * overtake too: one that keeps up, or else one that has stood still for `standstillMs`.
  *
  * Decoded records need much more memory than encoded ones. With `eachMessage`, a worker may switch partitions in
  * mid-batch, so decoded batches pile up. Once their total size before decoding exceeds `maxBytes`, workers take only
@@ -27,10 +33,15 @@ const byLastTurn = ({ state: a }: Entry, { state: b }: Entry) => a.lastTurn - b.
  */
 export class WaitingPartitions {
   private readonly entries = new Map<PartitionState, Entry>()
-  private readonly oldest = new SortedList((a, b) => a.fetchedAt - b.fetchedAt || byLastTurn(a, b))
-  private readonly leastServed = new SortedList(byLastTurn)
+  private readonly queue = new SortedList((a, b) => a.place - b.place || byLastTurn(a, b))
+  /** Those that may overtake. */
+  private readonly hurried = new SortedList(
+    (a, b) => Number(b.retry === 'first') - Number(a.retry === 'first') || byLastTurn(a, b),
+  )
   private decodedBytes = 0
   private smallBytes = 0
+  /** The highest `lastTurn` so far. */
+  private latestTurn = 0
   /** Since when some partition has always been waiting. Earlier time was taken from nobody, and so is not counted. */
   private contendedSince = 0
   /** How much longer the overtaking turns have taken than the others. No partition overtakes while this is positive. */
@@ -46,53 +57,58 @@ export class WaitingPartitions {
   }
 
   get next(): PartitionState | undefined {
-    if (!this.hasTimedTurns) return this.first(this.leastServed)
-    return (this.overtakenMs <= 0 && this.overtaker) || this.first(this.oldest)
+    return (this.overtakenMs <= 0 && this.overtaker) || this.first(this.queue)
   }
 
   private get overtaker(): PartitionState | undefined {
-    const quiet = this.first(this.leastServed, ({ buffer }) => !buffer.hasBacklog)
-    if (quiet) return quiet
-    const longest = this.first(this.leastServed)
+    const urgent = this.first(this.hurried, ({ state, retry }) => retry === 'first' || state.buffer.keepsUp)
+    if (urgent) return urgent
+    const longest = this.first(this.hurried)
     return longest && now() - longest.turnEndedAt >= standstillMs ? longest : undefined
   }
 
-  private first({ entries }: SortedList, fits?: (state: PartitionState) => boolean): PartitionState | undefined {
+  private first({ entries }: SortedList, fits?: (entry: Entry) => boolean): PartitionState | undefined {
     const mayDecode = this.decodedBytes <= this.maxBytes
-    for (const { state } of entries)
-      if ((mayDecode || state.buffer.open || state.buffer.bytes <= this.smallBytes) && (!fits || fits(state)))
-        return state
+    for (const entry of entries) {
+      const { buffer } = entry.state
+      const isAllowed = mayDecode || buffer.open || buffer.bytes <= this.smallBytes || entry.retry === 'first'
+      if (isAllowed && (!fits || fits(entry))) return entry.state
+    }
     return undefined
   }
 
   /** Removes the partition that `next` has named. Returns a function to call at the end of its turn. */
   take(state: PartitionState): () => void {
-    const overtakes = state !== this.first(this.oldest)
+    const overtakes = state !== this.first(this.queue)
     // Time that no partition has used to overtake is not saved up.
     if (!overtakes) this.overtakenMs = Math.max(0, this.overtakenMs)
     this.delete(state)
     const startedAt = now()
     return () => {
       state.turnEndedAt = now()
+      this.latestTurn = Math.max(this.latestTurn, state.lastTurn)
       this.overtakenMs += (overtakes ? 1 : -1) * (now() - Math.max(startedAt, this.contendedSince))
     }
   }
 
   /** Adds the partition, or takes note of a change in its buffer. `partitionCount` is how many the member has. */
-  set(state: PartitionState, partitionCount: number): void {
-    const { fetchedAt, openBytes: decodedBytes } = state.buffer
+  set(state: PartitionState, partitionCount: number, retry?: RetryRank): void {
+    const { fetchedAt, keepsUp, openBytes: decodedBytes } = state.buffer
     this.smallBytes = this.maxBytes / 4 / partitionCount
     const old = this.entries.get(state)
-    if (old && old.fetchedAt === fetchedAt && old.decodedBytes === decodedBytes) return
+    this.latestTurn = Math.max(this.latestTurn, state.lastTurn)
+    const placeByTurns = old?.place ?? (keepsUp && !retry ? state.lastTurn : this.latestTurn + 0.5)
+    const place = this.hasTimedTurns ? fetchedAt : placeByTurns
+    if (old && old.place === place && old.decodedBytes === decodedBytes && old.retry === retry) return
     if (this.isEmpty) {
       this.contendedSince = now()
       this.overtakenMs = 0
     }
     this.delete(state)
-    const entry = { state, fetchedAt, decodedBytes }
+    const entry = { state, place, decodedBytes, retry }
     this.entries.set(state, entry)
-    this.oldest.add(entry)
-    this.leastServed.add(entry)
+    this.queue.add(entry)
+    if (this.mayOvertake(entry)) this.hurried.add(entry)
     this.decodedBytes += decodedBytes
   }
 
@@ -100,9 +116,13 @@ export class WaitingPartitions {
     const entry = this.entries.get(state)
     if (!entry) return
     this.entries.delete(state)
-    this.oldest.delete(entry)
-    this.leastServed.delete(entry)
+    this.queue.delete(entry)
+    if (this.mayOvertake(entry)) this.hurried.delete(entry)
     this.decodedBytes -= entry.decodedBytes
+  }
+
+  private mayOvertake({ retry }: Entry): boolean {
+    return retry ? retry === 'first' : this.hasTimedTurns
   }
 }
 

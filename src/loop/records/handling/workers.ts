@@ -18,6 +18,8 @@ export class Workers {
   private readonly waiting: WaitingPartitions
   /** How many batches all workers have handled since their last auto commit. A part of a batch counts as a fraction. */
   private batchesSinceCommit = 0
+  /** The partition whose next batch was last decoded ahead. */
+  private ahead: PartitionState | undefined
 
   constructor(
     private readonly run: RunState,
@@ -37,7 +39,7 @@ export class Workers {
       // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered
       // records. Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
       if (state.cursor.isPast(state.buffer.startOffset) && !run.turns.has(state.name)) state.cursor.bufferOutdated()
-      if (this.isReadyOrWake(state)) waiting.set(state, run.partitions.size)
+      if (this.isReadyOrWake(state)) waiting.set(state, run.partitions.size, this.retries.rankOf(state))
       else waiting.delete(state)
     }
     const started: PartitionState[] = []
@@ -61,6 +63,7 @@ export class Workers {
 
   drop(state: PartitionState): void {
     this.waiting.delete(state)
+    if (this.ahead === state) this.ahead = undefined
   }
 
   private isReadyOrWake(state: PartitionState): boolean {
@@ -163,9 +166,15 @@ export class Workers {
     }
   }
 
-  /** Decodes the batch to be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. */
+  /**
+   * Decodes the batch to be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. All
+   * workers share one such batch, because it takes many times the memory that `maxBytes` counts.
+   */
   private decodeAhead(current: PartitionState): void {
+    if (this.run.turns.get(current.name)?.state !== current || this.ahead?.buffer.hasDecodedAhead) return
     const next = this.waiting.next ?? current
-    if (this.run.turns.has(current.name)) next.buffer.decodeAhead()
+    if (next.partition.phase === 'gone') return
+    this.ahead = next
+    next.buffer.decodeAhead()
   }
 }

@@ -68,15 +68,35 @@ const lost =
     sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
   }
 
-/** Records come faster than responses of `maxBytes` can bring them. Each partition's end moves between two fetches. */
+/**
+ * All partitions are behind, and records come faster than responses of `maxBytes` can bring them. Each partition's end
+ * moves between two fetches.
+ */
 const unfairBroker: Script = async testbed => {
   const sim = testbed({ partitions: 6, latency: 20 })
   Object.assign(sim.cluster.sessionRules, { isFair: false, evictionChance: 0 })
+  sim.cluster.maxVersions.Metadata = 9
+  sim.fill(1, { batches: 20, size: 400 })
+  const end = sim.stream(5, 1, 400)
   await sim.start({}, { maxBytes: 1000 })
-  await sleep(1000)
-  await sleep(10_000).then(sim.stream(5, 1, 400))
+  await sleep(30_000).then(end)
   const handledOf = (id: number) => sim.handled.filter(({ partition }) => partition === id).length
   sim.check('mostToFewest', Math.max(...range(6).map(handledOf)) / Math.min(...range(6).map(handledOf)), below(2))
+}
+
+/** Each response has room for only some of the partitions. */
+const catchUp: Script = async testbed => {
+  const sim = testbed({ partitions: 24 })
+  sim.cluster.sessionRules.evictionChance = 0
+  sim.fill(1, { batches: 50, size: 900 })
+  let opened = 0
+  sim.cluster.onExchange = ({ api, request, response }) => {
+    if (api === 'Fetch' && !response && request.sessionEpoch === 0) opened++
+  }
+  await sim.start({ eachBatch: () => sleep(20) }, { maxBytes: 20_000, maxBytesPerPartition: 2000 })
+  await sim.until(() => sim.unhandled === 0)
+  sim.check('sessionsOpened', opened, below(4))
+  sim.expect({ unhandled: 0 })
 }
 
 /**
@@ -131,5 +151,6 @@ export default {
   'fetch sessions: a broker evicts each at once': withoutStock(underRules({ evictionChance: 1 }, 1)),
   'fetch sessions: requests get lost': withoutStock(lost('request')),
   'fetch sessions: responses get lost': withoutStock(lost('response')),
+  'fetch sessions: a catch-up keeps its session': withoutStock(catchUp),
   'fetch sessions: an old broker starves no partition': withoutStock(unfairBroker),
 } satisfies Scripts
