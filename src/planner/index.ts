@@ -4,14 +4,16 @@ import { type AnyRequest, type Input, readInput } from './input'
 import type { Claims } from './input/claims'
 import type { NumberedGroup } from './input/numbered-group'
 import type { Racks } from './input/racks'
+import { areUnequal, weightsProblem } from './input/weights'
 import { NumberedPlan } from './output/numbered-plan'
 import { type Outcome, reportOn } from './output/report'
 import { range } from './range'
 import { roundRobin } from './roundrobin'
-import { fold, readCoPartitioning, unfold } from './sticky/co-partitioning'
+import { readCoPartitioning, readUnits, unfold } from './sticky/co-partitioning'
 import { findUnevenTopics } from './sticky/even-topics'
 import { affectsHandOvers, planHandOvers } from './sticky/hand-over'
 import { planSticky } from './sticky/sticky'
+import { planWeighted } from './sticky/weighted'
 import type { Plan, PlanRequest } from './types'
 import { runAtOnce, runInSlices, type Work } from './work'
 
@@ -19,8 +21,8 @@ import { runAtOnce, runInSlices, type Work } from './work'
  * Assigns the partitions of `request.topics` to `request.members`, synchronously. If a member reports a partition that
  * it cannot own, the function does not throw: it ignores that entry, and lists it in `report.rejectedClaims`.
  *
- * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST if the strategy is unknown, or `evenTopics` is not a
- *   boolean.
+ * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST if the strategy is unknown, `evenTopics` is not a
+ *   boolean, or `weights` are malformed.
  */
 export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 
@@ -33,12 +35,12 @@ export const isSticky = (name: string): boolean => name === 'sticky' || name ===
 
 /**
  * Returns the topics that are uneven in the current assignment: one member owns at least two partitions more of the
- * topic than another. Returns none if subscriptions differ, because `evenTopics` does not apply then.
+ * topic than another. Returns none if subscriptions differ or weights decide, because `evenTopics` does not apply then.
  */
 export function unevenTopics(request: PlanRequest): string[] {
   const together = readCoPartitioning(request)
-  const { group, claims } = runAtOnce(readInput(fold(request, together)))
-  if (!hasOneSubscription(group)) return []
+  const { group, claims, weights } = runAtOnce(readUnits(request, together))
+  if (!hasOneSubscription(group) || areUnequal(weights)) return []
   return runAtOnce(findUnevenTopics(group, claims.owner)).flatMap(name => together.get(name) ?? name)
 }
 
@@ -51,11 +53,13 @@ function* planningWithLists(request: PlanRequest): Work<Plan> {
 }
 
 function planning(request: PlanRequest): Work<NumberedPlan> {
-  const { strategy, topics, evenTopics = true } = request
+  const { strategy, topics, evenTopics = true, weights } = request
   if (typeof evenTopics !== 'boolean') {
     const message = `evenTopics must be true or false; got ${describeValue(evenTopics)}`
     throw new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', 'evenTopics', message)
   }
+  const problem = weights !== undefined && weightsProblem(weights)
+  if (problem) throw new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', 'weights', problem)
   switch (strategy) {
     case 'sticky':
     case 'cooperative-sticky':
@@ -83,7 +87,7 @@ export function* planBy(request: AnyRequest, assign: Assign): Work<NumberedPlan>
 
 function* planStickily(request: PlanRequest): Work<NumberedPlan> {
   const together = readCoPartitioning(request)
-  const input = yield* readInput(together.size > 0 ? fold(request, together) : request)
+  const input = yield* readUnits(request, together)
   const evenTopics = request.evenTopics !== false && hasOneSubscription(input.group)
   let outcome: Outcome =
     request.strategy === 'cooperative-sticky' && input.group.members.some(affectsHandOvers)
@@ -94,6 +98,8 @@ function* planStickily(request: PlanRequest): Work<NumberedPlan> {
 }
 
 function* planWithoutHandOvers(input: Input, evenTopics: boolean): Work<Outcome> {
+  if (areUnequal(input.weights))
+    return { ...input, owners: yield* planWeighted(input, input.weights), isByWeight: true }
   const { owners, evened, limitReached } = yield* planSticky(input, evenTopics)
   return { ...input, owners, evened: () => evened, limitReached }
 }

@@ -15,7 +15,7 @@ export class NumberedPlan implements Plan {
 
   constructor(
     readonly report: PlanReport,
-    private readonly outcome: Outcome,
+    readonly outcome: Outcome,
   ) {
     this.memberIds = outcome.group.members.map(({ memberId }) => memberId)
   }

@@ -1,6 +1,7 @@
 import { isWithheld, nobody } from '../input/claims'
 import { append, countByMember, topicsByPartition } from '../input/numbered-group'
 import { isOffRack } from '../input/racks'
+import { loadByMember } from '../input/weights'
 import type { Outcome } from './report'
 
 /** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and last two. */
@@ -14,7 +15,7 @@ const maxTopicsShown = 3
  * so that B can give one of another topic to C, which has too few. A chain can also start with an unowned partition.
  */
 export function reasonsFor(
-  { group, claims, racks, owners: plan, evened }: Outcome,
+  { group, claims, racks, weights, owners: plan, evened, isByWeight }: Outcome,
   leftBy?: (partition: string) => string | undefined,
 ): string[] {
   const { owner } = claims
@@ -33,6 +34,17 @@ export function reasonsFor(
   const unowned = (p: number, it: string) => {
     const former = leftBy?.(name(p))
     return former === undefined ? `nobody owned ${it}` : `${former} owned ${it} and has left`
+  }
+
+  if (weights && isByWeight) {
+    const [before, after] = [loadByMember(group, weights, owner), loadByMember(group, weights, plan)]
+    const load = (m: number) => `${idOf(m)} had load ${rounded(before[m]!)}, target ${rounded(after[m]!)}`
+    return moves.map(p => {
+      const move = `${name(p)}: ${from(p)}${to(p)}`
+      if (plan[p] === owner[p]) return `${move}, still held by another member`
+      const source = owner[p] === nobody ? unowned(p, 'it') : load(owner[p]!)
+      return `${move}, weight ${rounded(weights[p]!)}; ${source}; ${load(plan[p]!)}`
+    })
   }
 
   const why = (p: number): string => {
@@ -75,6 +87,9 @@ export function reasonsFor(
       `${name(p)}: ${from(p)}${to(p)}${owner[p] === nobody ? `, ${unowned(p, 'it')}` : ''}${why(p)}${rackReason(p) || topicReason(p)}`,
   )
 }
+
+/** Hides the rounding errors of a sum. */
+const rounded = (load: number) => Number(load.toPrecision(6))
 
 /**
  * Pairs each partition that a member gains with a partition that the same member loses. `next` maps the gained

@@ -1,7 +1,9 @@
+import { maxOf } from '../../support/lists'
 import type { Input } from '../input'
 import { isWithheld, nobody } from '../input/claims'
 import { countByMember, type NumberedGroup } from '../input/numbered-group'
 import { isOffRack } from '../input/racks'
+import { loadByMember } from '../input/weights'
 import type { PlanReport } from '../types'
 import { forEach, type Work } from '../work'
 
@@ -20,6 +22,8 @@ export interface Outcome extends Input {
   readonly evened?: () => readonly string[]
   /** Whether the search for the most even spread was cut short. */
   readonly limitReached?: boolean
+  /** Whether the plan balances loads, and not numbers of partitions. */
+  readonly isByWeight?: boolean
 }
 
 /** The state of the hand-overs in a plan. Members are indexes into `NumberedGroup.members`. */
@@ -41,7 +45,7 @@ interface HandOvers {
  * gives the plan's own moves as `minimumMoves`, instead of estimating that number.
  */
 export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean): Work<PlanReport> {
-  const { group, claims, racks, owners: plan, handOvers, limitReached } = outcome
+  const { group, claims, racks, weights, owners: plan, handOvers, limitReached } = outcome
   const { members, start } = group
   const before = new Int32Array(members.length)
   const after = new Int32Array(members.length)
@@ -70,7 +74,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
   const withheld = sum(withheldFrom)
   const moved = plan.length - sum(kept) - withheld
   const underWay = handOvers && reportOnHandOvers(group, plan, handOvers)
-  const isSpreadOptimal = isOptimal && !handOvers && claims.revoking.size === 0
+  const isSpreadOptimal = isOptimal && !handOvers && !outcome.isByWeight && claims.revoking.size === 0
   return {
     strategy,
     members: members.length,
@@ -84,6 +88,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
     minimumMoves: isOptimal ? moved + withheld : plan.length - mostKept(before, after),
     balance: underWay?.balance ?? rangeOf(group, after),
     balanceBefore: rangeOf(group, before),
+    ...(weights && { load: reportOnLoad(outcome, weights) }),
     spread: limitReached ? { sumOfSquares, proven: false, limitReached } : { sumOfSquares, proven: isSpreadOptimal },
     rackMismatches,
     rejectedClaims: claims.rejected,
@@ -104,6 +109,15 @@ function reportOnHandOvers(group: NumberedGroup, plan: Int32Array, { target, wai
     // The balance once the hand-overs under way have ended, among the members that neither wait nor leave.
     balance: rangeOf(group, countByMember(group, target), new Set([...waiting, ...leaving])),
   }
+}
+
+/** Like `balance`, it describes the group once the hand-overs under way have ended. */
+function reportOnLoad({ group, owners, handOvers }: Outcome, weights: Float64Array) {
+  const all = loadByMember(group, weights, handOvers?.target ?? owners)
+  const aside = new Set(handOvers && [...handOvers.waiting, ...handOvers.leaving])
+  const counted = group.classes.flatMap(({ topics, members }) => (topics.length > 0 ? members : []))
+  const loads = counted.filter(m => !aside.has(m)).map(m => all[m]!)
+  return { heaviest: maxOf(loads, 0), mean: loads.reduce((total, load) => total + load, 0) / (loads.length || 1) }
 }
 
 const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)

@@ -1,9 +1,11 @@
 import { maxOf } from '../../support/lists'
-import type { Input } from '../input'
+import { type Input, readInput } from '../input'
 import { isWithheld, listsOf } from '../input/claims'
 import { append, partitionsOf } from '../input/numbered-group'
+import { areUnequal, weightOf } from '../input/weights'
 import type { Outcome } from '../output/report'
 import type { ClaimedPartitions, PartitionList, PlanRequest, TopicSpec } from '../types'
+import { forEach, type Work } from '../work'
 
 /**
  * Maps each co-partitioned topic to the sorted list of all topics that it is joined with, including itself.
@@ -37,12 +39,33 @@ export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPa
 const hasAll = (subscribed: ReadonlySet<string>, topics: readonly string[]) =>
   topics.every(topic => subscribed.has(topic))
 
+/** Reads a request with units in place of co-partitioned partitions. A unit weighs the sum of its partitions. */
+export function* readUnits(request: PlanRequest, together: CoPartitioning): Work<Input> {
+  const input = yield* readInput(together.size > 0 ? fold(request, together) : request)
+  const { group, weights } = input
+  if (!weights) return input
+  yield* forEach(group.topics, (name, t) => {
+    if (!together.has(name)) return
+    const units = weights.subarray(group.start[t], group.start[t + 1]).fill(0)
+    for (const topic of together.get(name)!)
+      for (let id = partitionsOf(request.topics, topic) - 1; id >= 0; id--)
+        units[id]! += weightOf(request.weights, topic, id)
+  })
+  if (!areUnequal(weights)) return input
+  // `unfold` withholds a unit of which another member holds a part. A plan by weight has to know that beforehand.
+  const { owner, holder, ownerMustWait } = input.claims
+  for (const [t, name] of group.topics.entries())
+    for (let p = group.start[t]!; together.has(name) && p < group.start[t + 1]!; p++)
+      if (holder[p] !== owner[p]) ownerMustWait[p] = 1
+  return input
+}
+
 /**
  * Replaces each list of co-partitioned topics with one topic whose partitions are the units (see `CoPartitioning`). A
  * claim on any partition of a unit becomes a claim on the unit. A member subscribes to the new topic only if it
  * subscribes to all the topics of the list.
  */
-export function fold(request: PlanRequest, together: CoPartitioning): PlanRequest {
+function fold(request: PlanRequest, together: CoPartitioning): PlanRequest {
   const nameOf = (topic: string) => together.get(topic)?.[0] ?? topic
   const foldClaims = (claims: ClaimedPartitions | undefined) =>
     listsOf(claims).map(({ topic, partitions }) => ({ topic: nameOf(topic), partitions }))
@@ -81,7 +104,7 @@ function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): Top
  * Converts the outcome of a folded request from units back to partitions. If one partition of a unit has to wait for a
  * revocation, all partitions of the unit wait.
  */
-export function unfold(units: Outcome, { group, claims, racks }: Input, together: CoPartitioning): Outcome {
+export function unfold(units: Outcome, { group, claims, racks, weights }: Input, together: CoPartitioning): Outcome {
   const firstUnit = new Map(units.group.topics.map((topic, t) => [topic, units.group.start[t]!]))
   const unitOf = new Int32Array(group.start.at(-1)!)
   group.topics.forEach((topic, t) => {
@@ -99,7 +122,7 @@ export function unfold(units: Outcome, { group, claims, racks }: Input, together
   const withholding = { ...claims, holder: byPartition(holders), ownerMustWait: claims.ownerMustWait.map(() => 1) }
   const handOvers = units.handOvers && { ...units.handOvers, target: byPartition(units.handOvers.target) }
   const evened = () => units.evened?.().flatMap(topic => together.get(topic) ?? topic) ?? []
-  return { group, claims: withholding, racks, owners, handOvers, evened, limitReached: units.limitReached === true }
+  return { ...units, group, claims: withholding, racks, weights, owners, handOvers, evened }
 }
 
 /**

@@ -2,12 +2,14 @@ import type { Input } from '../input'
 import { type Claims, listsOf, nobody } from '../input/claims'
 import { finderOf, generationOf, type NumberedGroup, topicsByPartition } from '../input/numbered-group'
 import { isOffRack, type Racks } from '../input/racks'
+import { areUnequal } from '../input/weights'
 import type { Outcome } from '../output/report'
 import type { ClaimedPartitions, PlanMember } from '../types'
 import { runAtOnce, type Work } from '../work'
 import { makeGrid } from './model/grid'
 import { restoreFormerOwners } from './steps/pick-partitions'
 import { planAmong } from './sticky'
+import { planWeighted } from './weighted'
 
 /** Whether a member reports anything about hand-overs or warm-ups. If no member does, `planHandOvers` is not needed. */
 export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming }: PlanMember): boolean =>
@@ -24,17 +26,21 @@ export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming 
  *
  * @returns an outcome without `handOvers` if no hand-over or warm-up is under way.
  */
-export function* planHandOvers({ group, claims, racks }: Input, evenTopics: boolean): Work<Outcome> {
+export function* planHandOvers(given: Input, evenTopics: boolean): Work<Outcome> {
+  const { group, claims, racks, weights } = given
   const { members } = group
   const { owner, readyFor, hasIncoming } = readIncoming(group, claims)
   yield
-  const { planned, successors, waiting, leaving } = planSuccession({ group, claims, racks }, owner)
+  const { planned, successors, waiting, leaving } = planSuccession(given, owner)
   yield
   // `owner` now gives each announced or inherited partition to its next owner. Leave those partitions out of
   // `revoking`, because the next owner is not the member that is revoking them.
   const revoking = new Set([...claims.revoking].filter(p => owner[p] === claims.owner[p]))
   const input = { group, claims: { ...claims, owner, revoking }, racks }
-  const sticky = yield* planAmong(planned, input, evenTopics)
+  const isByWeight = areUnequal(weights)
+  const sticky = isByWeight
+    ? { owners: yield* planWeighted(input, weights, planned), evened: [], limitReached: false }
+    : yield* planAmong(planned, input, evenTopics)
   const target = sticky.owners
   if (hasIncoming && sticky.evened.length > 0) {
     // Suppose that a partition is announced to B, but stays with A until B has warmed up. Evening out the topics may
@@ -56,12 +62,12 @@ export function* planHandOvers({ group, claims, racks }: Input, evenTopics: bool
   // `evened` names the topics that cause moves for the sake of `evenTopics`. The plan above treats incoming partitions
   // as if they had moved already, which hides that cause. So plan again without the members' `incoming` lists.
   const evened = () => {
-    if (!evenTopics || !hasIncoming) return sticky.evened
+    if (!evenTopics || !hasIncoming || isByWeight) return sticky.evened
     const unannounced = { ...group, members: members.map(({ incoming, ...member }) => member) }
     return runAtOnce(planHandOvers({ group: unannounced, claims, racks }, true)).evened!()
   }
   const handOvers = isPlain ? undefined : { target, waiting, leaving }
-  return { group, claims, racks, owners, evened, handOvers, limitReached: sticky.limitReached }
+  return { ...given, owners, evened, handOvers, isByWeight, limitReached: sticky.limitReached }
 }
 
 /**
@@ -121,7 +127,7 @@ const indexesIn = (peers: Iterable<Peer>) => Array.from(peers, ({ index }) => in
  * the waiting members. A leaving member without a successor keeps all its partitions. A leaving member with a successor
  * keeps only the partitions whose topics no planned member subscribes to.
  */
-function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
+function planSuccession({ group, claims, racks, weights }: Input, owner: Int32Array) {
   const topicOf = topicsByPartition(group)
   const { all, unowned } = readPeers(group, racks, owner)
   const unownedTopics = [...new Set(unowned.map(p => topicOf[p]!))]
@@ -164,9 +170,13 @@ function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
   }
 
   // Partitions without an owner, as after a crash, need a consumer at once. Estimate how many members have gone, from
-  // the average partition count of an owner. As many new members stop waiting, so that they can take these partitions.
-  const averageShare = (owner.length - unowned.length) / owners.size
-  const departed = owners.size === 0 ? free.size : Math.round(unowned.length / averageShare)
+  // the average load of an owner. As many new members stop waiting, so that they can take these partitions.
+  const byWeight = areUnequal(weights)
+  const loadOf = ({ share }: Pick<Peer, 'share'>) =>
+    byWeight ? share.reduce((sum, p) => sum + weights[p]!, 0) : share.length
+  const averageLoad = all.reduce((sum, peer) => sum + loadOf(peer), 0) / owners.size
+  const departed =
+    owners.size === 0 ? free.size : Math.min(unowned.length, Math.round(loadOf({ share: unowned }) / averageLoad))
   const able = [...free].filter(peer => unownedTopics.some(t => peer.topics.has(t)))
   // Idle members without a version come first. Such a member may run another Kafka client, which does not report
   // incoming partitions. So the partitions that were just revoked for that member look as if they had no owner.

@@ -31,6 +31,8 @@ A request:
                  that it sends in JoinGroup. Giving both is an error
   coPartitioned  lists of topics whose equal partition numbers the sticky strategies keep on one member
   evenTopics     false: the sticky strategies balance only the members' totals, not each topic
+  weights        such as {"orders":{"0":10,"default":2},"audit":0.2}: the sticky strategies balance the sums of these
+                 weights, and the response has the heaviest and the mean load. Whatever is not named weighs 1
   reasons        true: explain each moved partition
 
 Any other field is an error. A request is UTF-8 text of at most ${maxRequestBytes / mebibyte} MiB, nested at most ${maxDepth} levels deep.

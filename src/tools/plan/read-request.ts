@@ -1,5 +1,7 @@
-import type { PlanMember, PlanRequest } from '../../planner/types'
+import { weightsProblem } from '../../planner/input/weights'
+import type { PlanMember, PlanRequest, Weights } from '../../planner/types'
 import { claimsOf, decodeSubscription, describeProblem, NameTable } from '../../protocol'
+import { StickyAssignorError } from '../../support/errors'
 import { firstDuplicate } from '../../support/lists'
 import * as json from '../fields'
 import { strategies } from '../strategies'
@@ -28,6 +30,12 @@ const coPartitioned = json.optional((value, field) => {
   const twice = firstDuplicate(lists.flat())
   if (twice !== undefined) throw json.invalid(field, 'each topic at most once', twice)
   return lists
+})
+
+const weights = json.optional((value, field) => {
+  const problem = weightsProblem(value)
+  if (problem) throw new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', field, problem)
+  return value as Weights
 })
 
 // A pattern that repeats a group of four characters would overflow the stack on a few megabytes.
@@ -71,6 +79,7 @@ const request = json.exactly('a JSON object', {
   coPartitioned,
   evenTopics: flag,
   partitionOrder: json.optional(json.recordOf('an object of topics', json.listOf('ids', json.integer('an id', 0)))),
+  weights,
   members: json.listOf('a list of members', member),
 })
 

@@ -1,0 +1,62 @@
+import { describeValue } from '../../support/option-checks'
+import type { Weights } from '../types'
+import { forEach, type Work } from '../work'
+import type { NumberedGroup } from './numbered-group'
+
+/** Higher weights count as this one, so that no sum is infinite. */
+const maxWeight = 1e300
+
+const isWeight = (value: unknown) => typeof value === 'number' && value > 0 && Number.isFinite(value)
+/** Refuses a Map or an array, whose entries would otherwise be ignored or misread. */
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  Object.prototype.toString.call(value) === '[object Object]'
+const partitionKey = /^(?:0|[1-9]\d{0,9}|default)$/
+
+/** Says what is wrong with the first malformed part of `weights`, and what would be right. Null if nothing is. */
+export function weightsProblem(weights: unknown): string | null {
+  const problem = (field: string, expected: string, value: unknown) =>
+    `${field} must be ${expected}, got ${value instanceof Map ? 'a Map' : describeValue(value)}`
+  if (!isRecord(weights))
+    return problem('weights', 'an object of topics, such as { orders: { 0: 10, default: 2 }, audit: 0.2 }', weights)
+  for (const [topic, each] of Object.entries(weights)) {
+    if (isWeight(each)) continue
+    const field = `weights[${JSON.stringify(topic)}]`
+    if (!isRecord(each))
+      return problem(
+        field,
+        'a positive, finite number, or an object of partitions, such as { 0: 10, default: 2 }',
+        each,
+      )
+    for (const key of Object.keys(each)) {
+      if (!partitionKey.test(key)) return problem(`each key of ${field}`, 'a partition number or "default"', key)
+      if (!isWeight(each[key])) return problem(`${field}[${key}]`, 'a positive, finite number', each[key])
+    }
+  }
+  return null
+}
+
+export function weightOf(weights: Weights | undefined, topic: string, id: number): number {
+  const stated = weights && Object.hasOwn(weights, topic) ? weights[topic]! : 1
+  return Math.min(typeof stated === 'number' ? stated : (stated[id] ?? stated.default ?? 1), maxWeight)
+}
+
+/** Returns each partition's weight, or undefined if `weights` names no topic. */
+export function* readWeights({ topics, start }: NumberedGroup, weights: Weights = {}): Work<Float64Array | undefined> {
+  if (Object.keys(weights).length === 0) return undefined
+  const all = new Float64Array(start.at(-1)!)
+  yield* forEach(topics, (topic, t) => {
+    for (let p = start[t]!; p < start[t + 1]!; p++) all[p] = weightOf(weights, topic, p - start[t]!)
+  })
+  return all
+}
+
+/** Equal weights say nothing that counting does not, so the exact planner serves them. */
+export const areUnequal = (weights: Float64Array | undefined): weights is Float64Array =>
+  weights?.some(weight => weight !== weights[0]) === true
+
+/** Adds up each member's weights. `memberOf` has a member index for each partition, or a negative number for none. */
+export function loadByMember({ members }: NumberedGroup, weights: Float64Array, memberOf: Int32Array): Float64Array {
+  const loads = new Float64Array(members.length)
+  for (let p = 0; p < memberOf.length; p++) if (memberOf[p]! >= 0) loads[memberOf[p]!]! += weights[p]!
+  return loads
+}

@@ -1,0 +1,130 @@
+// The rule for weights. Whether it changes an assignment depends only on the loads and the subscriptions, never on a
+// member's id. So a group stays settled while successors take its members' places.
+
+import { maxOf } from '../../../support/lists'
+import { nobody } from '../../input/claims'
+import { forEach, type Work } from '../../work'
+import { Loads, type WeightedGroup } from './loads'
+
+/** The receiver of a partition has to stay lighter than the giver was, by this share. So has the giver in a trade. */
+export const margin = 0.05
+/** A trade moves several partitions, so the heaviest member has to exceed the mean by this share. */
+export const tolerated = 0.1
+
+/** Gives out the free partitions, and then moves and trades partitions until the rule allows no more. */
+export function* balance(weighted: WeightedGroup, owner: Int32Array): Work<Int32Array> {
+  const { weight } = weighted
+  const loads = new Loads(weighted, owner)
+  const isFree = (p: number) => owner[p] === nobody
+  const free = weighted.byWeight.filter(isFree).sort((p, q) => weight[q]! - weight[p]! || p - q)
+  yield* forEach(free, p => loads.place(p))
+  // The free partitions move anyway, so first see what they alone can mend.
+  for (const mayMove of [isFree, () => true]) {
+    loads.allowMoves(mayMove)
+    for (let hasChanged = true; hasChanged; ) {
+      hasChanged = false
+      // Both members of a move end lighter than the giver was, so the next heaviest takes the giver's place.
+      for (let i = loads.members.length - 1; i > 0; yield)
+        if (giveAway(loads, loads.members[i]!)) hasChanged = true
+        else i--
+      hasChanged ||= yield* relieveHeaviest(loads)
+    }
+  }
+  return exchangeShares(weighted, owner, loads.owners)
+}
+
+/** Lets two members with the same subscription exchange all that `plan` gives them, if they then keep more. */
+function exchangeShares({ classOf }: WeightedGroup, owner: Int32Array, plan: Int32Array): Int32Array {
+  const taken = owner.map((_, p) => p).filter(p => owner[p] !== nobody && owner[p] !== plan[p])
+  if (taken.length === 0) return plan
+  // A share has the number of the member that `plan` gives it to.
+  const counts = new Map<number, number>()
+  const owns = (m: number, share: number) => counts.get(m * classOf.length + share) ?? 0
+  for (const [p, m] of owner.entries())
+    if (m !== nobody) counts.set(m * classOf.length + plan[p]!, owns(m, plan[p]!) + 1)
+  const shareOf = classOf.map((_, m) => m)
+  const memberOf = shareOf.slice()
+  for (const p of taken) {
+    const [a, b] = [owner[p]!, memberOf[plan[p]!]!]
+    const [ofA, ofB] = [shareOf[a]!, shareOf[b]!]
+    if (classOf[a] !== classOf[b] || owns(a, ofB) + owns(b, ofA) <= owns(a, ofA) + owns(b, ofB)) continue
+    shareOf[a] = ofB
+    shareOf[b] = ofA
+    memberOf[ofA] = b
+    memberOf[ofB] = a
+  }
+  return plan.map(share => memberOf[share]!)
+}
+
+/** Moves one partition to the lightest member that may get one. The best one would leave the two equal. */
+function giveAway(loads: Loads, from: number): boolean {
+  const { load, members, weighted } = loads
+  if (loads.movable[from]!.length === 0) return false
+  for (const to of members) {
+    const room = load[from]! * (1 - margin) - load[to]!
+    if (room <= 0) break
+    const p = loads.nearest(from, to, room / 2, room / 2)
+    if (p !== nobody) {
+      loads.move(p, to)
+      return true
+    }
+    // What the lightest cannot take, no other member with its subscription can.
+    if (weighted.group.classes.length === 1) break
+  }
+  return false
+}
+
+/**
+ * Lets the heaviest members trade, if all of them can. It counts the members that have partitions, planned or not,
+ * because a hand-over changes neither their loads nor their number.
+ */
+function* relieveHeaviest(loads: Loads): Work<boolean> {
+  const busy = loads.load.filter(load => load > 0)
+  const highest = maxOf(busy)
+  if (highest * busy.length <= busy.reduce((sum, load) => sum + load, 0) * (1 + tolerated)) return false
+  const heaviest = loads.members.filter(m => loads.load[m] === highest)
+  if (heaviest.length !== busy.filter(load => load === highest).length) return false
+  for (const m of heaviest) {
+    if (!findTrade(loads, m)) return false
+    yield
+  }
+  yield* forEach(heaviest, m => {
+    const trade = findTrade(loads, m)
+    if (!trade) return
+    loads.move(trade.given, trade.to)
+    for (const p of trade.taken) loads.move(p, m)
+  })
+  return true
+}
+
+interface Trade {
+  readonly given: number
+  readonly to: number
+  readonly taken: readonly number[]
+}
+
+/** Finds the lightest member that can take one partition for some lighter ones, and as few of those as it can. */
+function findTrade({ load, members, movable, weighted }: Loads, from: number): Trade | undefined {
+  const { weight } = weighted
+  const limit = load[from]! * (1 - margin)
+  const candidates = movable[from]!.filter(p => load[from]! - weight[p]! < limit && weight[p]! <= limit)
+  for (const to of candidates.length > 0 ? members : []) {
+    if (load[from]! + load[to]! > 2 * limit) break
+    let best: Trade | undefined
+    for (const given of candidates.filter(p => weighted.subscribes(to, p))) {
+      let own = load[from]! - weight[given]!
+      let other = load[to]! + weight[given]!
+      const taken: number[] = []
+      for (let i = movable[to]!.length - 1; i >= 0 && other > limit; i--) {
+        const p = movable[to]![i]!
+        if (own + weight[p]! > limit || !weighted.subscribes(from, p)) continue
+        taken.push(p)
+        own += weight[p]!
+        other -= weight[p]!
+      }
+      if (other <= limit && taken.length < (best?.taken.length ?? Infinity)) best = { given, to, taken }
+    }
+    if (best) return best
+  }
+  return undefined
+}

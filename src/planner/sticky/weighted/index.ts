@@ -1,0 +1,49 @@
+import type { Input } from '../../input'
+import { isWithheld, nobody } from '../../input/claims'
+import type { Work } from '../../work'
+import { balance } from './balance'
+import { WeightedGroup } from './loads'
+
+/** Nearly every search ends within this many attempts. One that does not is going round in a circle. */
+const attemptsPerTry = 5
+const maxAttempts = 100
+
+/**
+ * Balances the loads of the `planned` members. Each other member keeps the partitions that it owns, and gains none.
+ *
+ * The second round of a cooperative rebalance does not know this plan. It finds the withheld partitions free, might
+ * place them otherwise, and might then take more away. So this function plays that round in advance, again and again,
+ * until it has a plan that the second round would repeat.
+ */
+export function* planWeighted(
+  { group, claims }: Input,
+  weights: Float64Array,
+  planned: ReadonlySet<number> = new Set(group.members.keys()),
+): Work<Int32Array> {
+  const weighted = new WeightedGroup(group, weights, [...planned])
+  yield
+  // A revocation cannot be cancelled, so its partitions are as good as free.
+  let owner: Int32Array = claims.owner.map((m, p) => (claims.revoking.has(p) && planned.has(m) ? nobody : m))
+  let plan = yield* balance(weighted, owner)
+  /** A plan from which the second round takes nothing, although it may give a revoked partition back to its holder. */
+  let secondBest: Int32Array | undefined
+  for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+    const next = plan.map((m, p) => (isWithheld(claims, p, m) && planned.has(m) ? nobody : m))
+    if (!next.includes(nobody) || next.every((m, p) => m === owner[p])) return plan
+    owner = attempt % attemptsPerTry === 0 ? freeSome(next, planned, attempt) : next
+    const second = yield* balance(weighted, owner)
+    if (owner === next && next.every((m, p) => m === nobody || m === second[p])) secondBest ??= plan
+    plan = second
+  }
+  return secondBest ?? plan
+}
+
+/** Frees arbitrary partitions, more with each try, so that the search goes on from elsewhere. */
+function freeSome(owned: Int32Array, planned: ReadonlySet<number>, attempt: number): Int32Array {
+  const owner = owned.slice()
+  for (let i = 0; i < attempt / 10; i++) {
+    const p = (Math.imul(attempt * maxAttempts + i, 0x9e3779b1) >>> 8) % owner.length
+    if (planned.has(owner[p]!)) owner[p] = nobody
+  }
+  return owner
+}
