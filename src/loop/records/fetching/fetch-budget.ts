@@ -55,8 +55,8 @@ export function fetchBudget<State extends Buffered>(
   // With many workers, smaller batches feed them all. But a broker passes over a partition whose limit is below its next
   // record batch, so a response would have only one.
   const fedAtOnce = Math.min(concurrency, states.filter(({ buffer }) => buffer.mayHaveBacklog).length)
-  const share = Math.max(Math.floor(limit / Math.max(1, fedAtOnce)), recordBatchBytes)
-  const batchBytes = Math.min(maxBytesPerPartition, share)
+  const share = Math.max(Math.floor(limit / fedAtOnce), recordBatchBytes)
+  const batchBytes = fedAtOnce > 1 ? Math.min(maxBytesPerPartition, share) : maxBytesPerPartition
   const unit = Math.max(Math.min(batchBytes, limit), recordBatchBytes, 1)
   const expected =
     inFlight.backlogs && Math.max(Math.min(inFlight.maxBytes, inFlight.backlogs * unit), recordBatchBytes)
@@ -75,7 +75,8 @@ export function fetchBudget<State extends Buffered>(
   })
 
   const withRoom = wanted.filter(
-    ({ buffer, resolvesInPart }) => buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < nearlyFull * unit),
+    ({ buffer, resolvesInPart }) =>
+      buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < nearlyFull * batchBytes),
   )
   const empty = wanted.filter(({ buffer }) => buffer.isEmpty)
   // Partitions that go first must not keep the buffers full for ever, while a backlog has nothing in them.

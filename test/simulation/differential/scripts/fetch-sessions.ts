@@ -94,9 +94,8 @@ const catchUp: Script = async testbed => {
     if (api === 'Fetch' && !response && request.sessionEpoch === 0) opened++
   }
   await sim.start({ eachBatch: () => sleep(20) }, { maxBytes: 20_000, maxBytesPerPartition: 2000 })
-  await sim.until(() => sim.unhandled === 0)
+  sim.check('ms', await sim.until(() => sim.committed.every(offset => offset === 50)), below(60_000))
   sim.check('sessionsOpened', opened, below(4))
-  sim.expect({ unhandled: 0 })
 }
 
 /**
