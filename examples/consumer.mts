@@ -11,7 +11,7 @@ const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'orders', partitionAssigners: [assignor] })
 
 async function stop() {
-  await assignor.handOver() // does nothing without a Kubernetes Deployment or the option `version`
+  await assignor.handOver() // waits for a new pod, in a Kubernetes Deployment or with the option `version`
   await consumer.disconnect()
   process.exit() // close your database just before this line
 }

@@ -121,14 +121,35 @@ test('every field of the log lines is in the tables', () => {
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
 
+const loggedEvent = /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g
+
 test('every event that is logged is in the table of docs/monitoring.md, and nothing else is', () => {
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   const code = files.flatMap(file => (/(?<!\.test)\.ts$/.test(file) ? source(file) : [])).join('\n')
-  const events = code.matchAll(
-    /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g,
-  )
+  const events = code.matchAll(loggedEvent)
   const logged = new Set([...events].map(([, name]) => name))
   expect(column(monitoring, 'Log lines').sort()).toEqual([...logged].sort())
+})
+
+test("the second table of log lines has each event that only the package's loop logs, and none of a plain assigner", () => {
+  const eventsIn = (folders: RegExp) =>
+    projectFiles().flatMap(file =>
+      folders.test(file) && !file.endsWith('.test.ts') ? found(read(file), loggedEvent) : [],
+    )
+  const ofBoth = eventsIn(/^src\/(plain|assignment|consumer|kafkajs)\//)
+  const ofLoop = eventsIn(/^src\/loop\//).filter(event => !ofBoth.includes(event))
+  const second = column(monitoring.replace("Only the package's loop logs these:", '## Second'), 'Second')
+  expect(ofLoop).toContain('stall')
+  expect(ofLoop.filter(event => !second.includes(event))).toEqual([])
+  expect(second.filter(event => ofBoth.includes(event))).toEqual([])
+})
+
+test("no advice for a user of stickyAssignor() needs the package's loop", () => {
+  const advice = [
+    /^## Adding `stickyAssignor\(\)`\n.*?^## /ms.exec(read('docs/migrating.md'))![0],
+    /^### Of any Kafka consumer\n.*?^### Of the package's loop/ms.exec(read('docs/guarantees.md'))![0],
+  ].join('')
+  expect([...ownLoopOptions, ...partitionCallbacks].filter(name => advice.includes(`\`${name}`))).toEqual([])
 })
 
 test('alert rules and dashboard query only existing metrics', () => {
