@@ -88,7 +88,8 @@ type NeedsLoop = 'valid options; partition callbacks need cooperativeStickyAssig
  * - With one of this package's eager assignors, the consumer gives up all its partitions at each rebalance, like the
  *   Java consumer.
  * - With a custom assigner, the consumer logs a warning and keeps kafkajs' loop, like a plain assigner. If the
- *   assignor has a partition callback, `run()` rejects instead.
+ *   assignor has a partition callback, `run()` rejects instead. This assignor counts as custom too if you replace its
+ *   `assign()` or `protocol()`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
