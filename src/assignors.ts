@@ -134,7 +134,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
     const options = validateOptions(name, argument)
     const stickyOnly = options.coPartitioned?.length
       ? 'coPartitioned'
-      : options.evenTopics !== undefined && 'evenTopics'
+      : (['evenTopics', 'weights'] as const).find(option => options[option] !== undefined)
     if (stickyOnly && !isSticky(strategy))
       throw invalidOption(
         stickyOnly,

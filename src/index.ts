@@ -15,6 +15,7 @@ export type {
   WarmUpEvent,
 } from './options'
 export type { PartitionsByTopic } from './planner/partition-lists'
+export type { Weights } from './planner/types'
 export type { FieldsFirstLogger, LogFields } from './report/logger'
 export type {
   ConsumerLabels,

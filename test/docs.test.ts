@@ -31,7 +31,7 @@ const api = read('docs/api.md')
 const monitoring = read('docs/monitoring.md')
 
 // A fake group produces the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves.
-const group = new ReportedGroup('sticky')
+const group = new ReportedGroup('sticky', { weights: { orders: 2 } })
 group.round(['a'], { orders: 4 })
 group.round(['a', 'b'], { orders: 4 }, { stableAt: 1 })
 group.round(['a'], { orders: 4 }, { stableAt: 1 })

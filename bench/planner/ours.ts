@@ -47,7 +47,7 @@ async function leader() {
   )
   const topics = { read: async () => ({ found, failed: new Map() }) }
   const reporter = { groupId: 'bench', warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
-  const groupLeader = new Leader(topics, { generation: 1 }, reporter, new KnownTopics(0).added, {
+  const groupLeader = new Leader(topics, { generation: 1, memberId: '' }, reporter, new KnownTopics(0).added, {
     strategies: ['sticky'],
   })
   const runs: { times: number[]; stalls: number[] } = { times: [], stalls: [] }

@@ -8,7 +8,7 @@ import { type MetadataSource, Topics } from './topics'
 /** What each loop provides for its assignments. */
 interface Parts {
   readonly cluster: KnownTopics
-  readonly coordinator: MetadataSource & { readonly generation: number }
+  readonly coordinator: MetadataSource & { readonly generation: number; readonly memberId: string }
   readonly partitions: Holdings
   readonly reporter: Reporter
   /** Leaves out the topics whose `subscribe()` has failed. */

@@ -24,7 +24,9 @@ function createLeader(failed = new Map<string, number>()) {
     return { found: new Map(available.map(topic => [topic, [[], [], [], []]])), failed }
   }
   return {
-    leader: new Leader({ read }, { generation: 2 }, reporter, new KnownTopics(0).added, { strategies: ['sticky'] }),
+    leader: new Leader({ read }, { generation: 2, memberId: '' }, reporter, new KnownTopics(0).added, {
+      strategies: ['sticky'],
+    }),
     lines,
   }
 }

@@ -7,7 +7,7 @@ import type { AssignorOptions } from '../options'
 import { isSticky, planBy, planInSlices } from '../planner'
 import { partitionsWhere } from '../planner/partition-lists'
 import { roundRobin } from '../planner/roundrobin'
-import type { Plan, PlanMember, Strategy, TopicSpec } from '../planner/types'
+import type { Plan, PlanMember, PlanRequest, Strategy, TopicSpec } from '../planner/types'
 import { runInSlices, type Work } from '../planner/work'
 import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, NameTable } from '../protocol'
 import { list } from '../report/log-lines'
@@ -23,6 +23,7 @@ import { LastOwners, type MemberHistory } from './moves/owners'
 import { type Subscription, toBuffer } from './subscription'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 import { UnitWarnings } from './units'
+import { statementOf, warnOfUnusedWeights } from './weights'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
 const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
@@ -86,7 +87,7 @@ export class Leader {
 
   constructor(
     private readonly topics: { read(topics: Iterable<string>): Promise<TopicStates> },
-    private readonly round: { readonly generation: number },
+    private readonly round: { readonly generation: number; readonly memberId: string },
     private readonly reporter: Pick<Reporter, 'groupId' | 'warn' | 'warnOnce' | 'forget' | 'error'>,
     private readonly added: AddedPartitions,
     private readonly subscription: Pick<Subscription, 'strategies'>,
@@ -98,8 +99,10 @@ export class Leader {
     this.options = options
   }
 
-  get evenTopics(): boolean | undefined {
-    return this.options.evenTopics
+  /** The options that a group takes from whichever member leads it. */
+  get goals(): Pick<PlanRequest, 'evenTopics' | 'weights'> {
+    const { evenTopics, weights } = this.options
+    return { evenTopics, weights }
   }
 
   /**
@@ -125,6 +128,7 @@ export class Leader {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
       this.warnOfMembers(group.unreadable)
       this.warnOfTools(group.tools)
+      warnOfUnusedWeights(this.reporter, group.topics, this.options.weights)
       const topics = new Map(await this.readTopics(group.topics))
       const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
@@ -134,7 +138,7 @@ export class Leader {
         // and a replica that moves to another rack causes no rebalance.
         if (racks && !racksMatter) topics.set(topic, withoutRacks(racks.length))
       }
-      const request = { strategy, topics: specs, members: group.members, evenTopics: this.evenTopics }
+      const request = { strategy, topics: specs, members: group.members, ...this.goals }
       const trace = { groupId: this.reporter.groupId, strategy, members: members.length }
       const current = plannedGroup(request)
       let planFailed = false
@@ -262,9 +266,9 @@ export class Leader {
         hasSuccessor: succeeded.has(memberId),
         isOwed: assigned.length === 0 && plan.withheld(memberId).length > 0,
       }
-      entries.push(
-        entryOf(memberId, { partitions: assigned, added, handled, ...roles, incoming: plan.incoming(memberId) }),
-      )
+      const weights = memberId === this.round.memberId ? statementOf(this.options.weights) : undefined
+      const incoming = plan.incoming(memberId)
+      entries.push(entryOf(memberId, { partitions: assigned, added, handled, ...roles, incoming, weights }))
       yield
     }
     return entries

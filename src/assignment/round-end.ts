@@ -27,7 +27,7 @@ export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | '
 }
 
 /** If this member has made the plan, remembers and logs it. The plan is in effect even if the member stops now. */
-export function acceptPlan(
+export function rememberAndLogPlan(
   { reporter }: Pick<Assignment, 'reporter'>,
   { generationId: generation, groupProtocol: protocol, reason, members }: JoinedRound,
   plan: GroupPlan | null,
@@ -36,7 +36,7 @@ export function acceptPlan(
   plan?.accepted()
   const hasStockMember = protocol === stockName && members.some(isStockMember)
   const round = { generation, protocol, reason, hasStockMember, ...times, plan: plan?.report ?? null }
-  return reporter.synced(round, plan?.holders)
+  return reporter.logPlan(round, plan?.holders)
 }
 
 /** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */

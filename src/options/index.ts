@@ -1,4 +1,5 @@
 import type { PartitionsByTopic } from '../planner/partition-lists'
+import type { Weights } from '../planner/types'
 import type { Logger } from '../report/logger'
 import type { RebalanceMetrics, RebalanceReport } from '../report/rebalance-report'
 import type { StormLimits } from '../report/storm-watch'
@@ -100,7 +101,7 @@ export interface AssignorOptions {
   readonly onPartitionsLost?: PartitionsCallback | undefined
   /**
    * This consumer's rack, like Java's `client.rack` (KIP-881). The assignor prefers to give the consumer partitions
-   * that have a replica in this rack, as far as balance and `evenTopics` allow.
+   * that have a replica in this rack, as far as balance and `evenTopics` allow, and not with `weights`.
    *
    * To fetch from that replica, also pass `rackId` to `kafka.consumer()`. Do not do that on kafkajs' loop: as with stock
    * kafkajs, a rolling restart of the brokers can then leave partitions unread until `metadataMaxAge`.
@@ -223,6 +224,18 @@ export interface AssignorOptions {
    * `true` a static member's restart then causes a rebalance.
    */
   readonly evenTopics?: boolean | undefined
+  /**
+   * How much work each partition is, as in `{ orders: { 0: 10, default: 2 }, audit: 0.2 }`. The assignor then balances
+   * the sums of the members' weights instead of their numbers of partitions: see docs/assignment.md#weights. Whatever is
+   * not named weighs 1. `inspect --load` prints weights for a running group. Only for the two sticky assignors.
+   * Default: none.
+   *
+   * - The group uses the weights of whichever member is its leader, so give all members the same, even for topics that
+   *   they do not read. You can add, change or remove weights in a rolling deploy.
+   * - Unless all partitions weigh the same, `rackId` and `evenTopics` have no effect on the assignment.
+   * - Kafka does not convert a running group with weights to the new consumer protocol (KIP-848). Remove them first.
+   */
+  readonly weights?: Weights | undefined
   /**
    * If true, the assignor is a *plain assigner*: kafkajs keeps its own group membership and consume loop, so all
    * partitions pause in a rebalance. If false, the package replaces both. Default: false for

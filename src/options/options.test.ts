@@ -18,6 +18,12 @@ test.each([
   ['version', 'got an empty string', { version: '' }],
   ['stateDirectory', 'the path of a directory, or false, got boolean', { stateDirectory: true }],
   ['evenTopics', 'true or false, got string "false"', { evenTopics: 'false' }],
+  [
+    'weights',
+    'weights["orders"][3] must be a positive, finite number, got number 0',
+    { weights: { orders: { 3: 0 } } },
+  ],
+  ['weights', 'must be an object of topics', { weights: null }],
   ['keepKafkaJSLoop', 'true or false, got string "1"', { keepKafkaJSLoop: '1' }],
 ])('the error for an invalid %s says: %s', (field, text, options) => {
   expect(() => cooperativeStickyAssignor(options as never)).toThrow(
@@ -42,7 +48,8 @@ test('an option that is set to its default behaves like the default', () => {
   expect(memberOptions(defaults, consumer)).toEqual(expected)
 })
 
-test('an assignor that would ignore evenTopics refuses it', () => {
+test('an assignor that would ignore evenTopics or weights refuses them', () => {
+  expect(() => rangeAssignor({ weights: { t: 2 } })).toThrow(expect.objectContaining({ field: 'weights' }))
   expect(() => rangeAssignor({ evenTopics: true })).toThrow(expect.objectContaining({ field: 'evenTopics' }))
 })
 

@@ -1,4 +1,5 @@
 import { legalName } from '../cluster/codes'
+import { weightsProblem } from '../planner/input/weights'
 import type { StormLimits } from '../report/storm-watch'
 import { firstDuplicate } from '../support/lists'
 import {
@@ -56,6 +57,8 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
     (typeof value === 'string' && value !== '' && value.length <= 255) || 'a string of 1 to 255 characters',
   coPartitioned: topicLists,
   evenTopics: aBoolean,
+  // `validateOptions` checks them, so that its message can name the wrong one among thousands.
+  weights: () => true,
   keepKafkaJSLoop: aBoolean,
 }
 
@@ -63,7 +66,11 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
 export function validateOptions(factory: string, options: unknown): AssignorOptions {
   if (isLogger(options))
     throw invalidOption('logger', `${factory}: got a logger in place of options; write ${factory}({ logger })`)
-  return options === undefined ? {} : validateAgainst(factory, options, checks)
+  const valid: AssignorOptions = options === undefined ? {} : validateAgainst(factory, options, checks)
+  if (valid.weights === undefined) return valid
+  const problem = weightsProblem(valid.weights)
+  if (problem) throw invalidOption('weights', `${factory}: ${problem}`)
+  return { ...valid, weights: JSON.parse(JSON.stringify(valid.weights)) }
 }
 
 /** Resolves `groupInstanceId` when a consumer starts. Throws if the user's function returns an invalid id. */

@@ -1,6 +1,6 @@
 import { type Assignment, createAssignment } from '../assignment/assignment'
 import type { GroupPlan } from '../assignment/leader'
-import { acceptPlan, type JoinedRound, keepAssignment, readAssignment } from '../assignment/round-end'
+import { type JoinedRound, keepAssignment, readAssignment, rememberAndLogPlan } from '../assignment/round-end'
 import { holdsPartitions, strategyOf, toBuffer } from '../assignment/subscription'
 import { isInconsistentProtocol, isTransient } from '../cluster/failures'
 import type {
@@ -54,6 +54,9 @@ export class PlainAssigner {
         metadata: topics => this.metadata.forPlan(topics, joined().coordinator),
         get generation() {
           return joined().generationId
+        },
+        get memberId() {
+          return joined().memberId
         },
       },
       // kafkajs gives up all partitions before it joins.
@@ -110,7 +113,7 @@ export class PlainAssigner {
     return this.plan.assignments
   }
 
-  /** Step 3, after the SyncGroup. `acceptPlan` writes the leader's log line. */
+  /** Step 3, after the SyncGroup. */
   private endRound(
     joined: typeof this.joined,
     plan: GroupPlan | null,
@@ -119,7 +122,7 @@ export class PlainAssigner {
     const { assignment, member } = this
     // kafkajs consumes for seconds between two heartbeats, and joins only after its handlers have returned. So its
     // requests show neither when the rebalance began, nor when the partitions were last read.
-    const synced = acceptPlan(assignment, joined, plan, unknownTimes)
+    const synced = rememberAndLogPlan(assignment, joined, plan, unknownTimes)
     const round = keepAssignment(assignment, {
       joined,
       synced,

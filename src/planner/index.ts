@@ -53,7 +53,7 @@ function* planningWithLists(request: PlanRequest): Work<Plan> {
 }
 
 function planning(request: PlanRequest): Work<NumberedPlan> {
-  const { strategy, topics, evenTopics = true, weights } = request
+  const { strategy, topics, weights, evenTopics = true } = request
   if (typeof evenTopics !== 'boolean') {
     const message = `evenTopics must be true or false; got ${describeValue(evenTopics)}`
     throw new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', 'evenTopics', message)

@@ -55,6 +55,8 @@ export interface AssignmentExtension {
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
   /** The added partitions of which a member of a group without commits has handled a record. */
   readonly handled: readonly TopicRanges[]
+  /** Only in the leader's own assignment: the weights that it has planned with (see assignment/weights.ts). */
+  readonly weights?: string | undefined
 }
 
 export const noAssignmentExtension: AssignmentExtension = {
@@ -142,15 +144,17 @@ export const timeoutsIn = (userData: Uint8Array | null): Timeouts | undefined =>
  * group to the new consumer protocol (KIP-848) only if its assignments have no userData.
  */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
-  const { added, waiting, leaving, hasSuccessor, isOwed, incoming, handled } = {
+  const { added, waiting, leaving, hasSuccessor, isOwed, incoming, handled, weights } = {
     ...noAssignmentExtension,
     ...extension,
   }
-  if (added.length + incoming.length + handled.length === 0 && !waiting && !leaving && !isOwed) return null
+  const hasWeights = weights !== undefined
+  if (added.length + incoming.length + handled.length === 0 && !waiting && !leaving && !isOwed && !hasWeights)
+    return null
   const writer = new Writer()
   writer.int32(marker)
   writer.int16(extensionVersion)
-  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed, handled.length > 0))
+  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed, handled.length > 0, hasWeights))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
   for (const each of incoming) {
@@ -159,6 +163,7 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
     writer.topicPartitions([each])
   }
   if (handled.length > 0) writeRanges(writer, handled)
+  if (hasWeights) writer.string(weights)
   return writer.written
 }
 
@@ -185,6 +190,7 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     isOwed: (flags & 8) !== 0,
     incoming: incoming.flat(),
     handled: flags & 16 ? readRanges(reader) : [],
+    ...(flags & 32 && { weights: reader.string('extension.weights') }),
   }
   return { extension: reader.problem ? null : extension, problem: reader.problem }
 }

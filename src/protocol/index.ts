@@ -1,5 +1,5 @@
 export { type Assignment, decodeAssignment, encodeAssignment } from './assignment'
-export { canonicalPartitions } from './canonical'
+export { canonicalPartitions, isWritable } from './canonical'
 export { claimsOf, type MemberClaims } from './claims'
 export {
   type AssignmentExtension,

@@ -66,11 +66,16 @@ export class RebalanceCauses {
       moved,
       kept: plan.partitions - plan.withheld - firstAssigned - moved,
       minimumMoves: Math.max(0, moved - avoidable),
+      ...(plan.load && { loadRatio: loadRatioOf(plan) }),
       durationMs: noticedAt === null || round.noticedAt === null ? null : now - noticedAt,
       pausedMs: moved > 0 && stableAt !== null && !isOwnerGone ? now - (withheld?.endedAt ?? stableAt) : null,
     }
   }
 }
+
+/** The heaviest member's load as a multiple of the mean, to two decimals. It is 0 without weights or partitions. */
+export const loadRatioOf = ({ load }: Pick<GroupPlanReport, 'load'>): number =>
+  load?.mean ? Math.round((load.heaviest / load.mean) * 100) / 100 : 0
 
 const withRound = (earlier: Causes, plan: GroupPlanReport, reason: string): Causes => ({
   rounds: earlier.rounds + 1,

@@ -19,7 +19,7 @@ export function rebalanceLine(
   hasStockMember = false,
 ): LogLine {
   const { members, partitions } = plan
-  const { moved, kept, minimumMoves, durationMs } = finished
+  const { moved, kept, minimumMoves, durationMs, loadRatio = 0 } = finished
   const joined = clients(finished.joined)
   const left = clients(finished.left)
   const handedOver = clients(finished.handedOver)
@@ -41,6 +41,7 @@ export function rebalanceLine(
   }
   const wasAvoidable = minimumMoves < moved
   const least = wasAvoidable ? ` (least possible ${minimumMoves})` : ''
+  const heaviest = loadRatio ? `; the heaviest member has ${loadRatio.toFixed(2)} times the mean load` : ''
   const took = durationMs === null ? '' : `; the rebalance took ${seconds(durationMs)}`
   return {
     ...group,
@@ -48,11 +49,11 @@ export function rebalanceLine(
     kept,
     ...(wasAvoidable && { minimumMoves }),
     ...(durationMs !== null && { durationMs }),
-    ...unlessEmpty({ joined, left, handedOver, ...problems }),
+    ...unlessEmpty({ loadRatio, joined, left, handedOver, ...problems }),
     message:
       partitions > 0 && moved + kept === 0
-        ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}`
-        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')}${least}${took}`,
+        ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}${heaviest}`
+        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')}${least}${took}${heaviest}`,
   }
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
+import { ReportedGroup } from '../loop/group/testing/reported-group'
 import { prometheusMetrics } from './prometheus'
 
 test("in prom-client's cluster mode, the longest stall is that of one worker", async () => {
@@ -11,4 +12,24 @@ test("in prom-client's cluster mode, the longest stall is that of one worker", a
   })
   const merged = client.AggregatorRegistry.aggregate(await Promise.all(workers))
   expect(await merged.metrics()).toContain('kafka_consumer_longest_stall_seconds{group_id="g",client_id="c"} 20\n')
+})
+
+test('with weights, the log line and a gauge give the heaviest load against the mean, while the member leads', async () => {
+  const registry = new client.Registry()
+  const metrics = prometheusMetrics({ client, registry })
+  const ratios = async () =>
+    (await registry.getSingleMetric('kafka_assignor_load_ratio')!.get()).values.map(each => each.value)
+  const create = () => new ReportedGroup('sticky', { metrics, weights: { t: { 0: 9 } } })
+  const [leader, follower] = [create(), create()]
+  follower.round(['b', 'a'], { t: 4 }, { leaderId: 'a' })
+  expect(await ratios()).toEqual([])
+
+  leader.round(['a', 'b'], { t: 4 })
+  const message = 'First assignment: 4 partitions to 2 members; the heaviest member has 1.50 times the mean load'
+  expect(leader.lines[0]).toMatchObject({ fields: { loadRatio: 1.5 }, message })
+  // Both consumers have the same labels.
+  follower.round(['b', 'a'], { t: 4 }, { leaderId: 'a' })
+  expect(await ratios()).toEqual([1.5])
+  leader.round(['a', 'b'], { t: 4 }, { leaderId: 'b' })
+  expect(await ratios()).toEqual([0])
 })

@@ -1,5 +1,6 @@
 import { type PartitionsByTopic, sizeOf } from '../planner/partition-lists'
 import { type Check, hasMethods, validateAgainst } from '../support/option-checks'
+import { loadRatioOf } from './finished-rebalance'
 import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from './rebalance-report'
 
 type Labels = object
@@ -135,6 +136,13 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       { collect: collectStalls, aggregator: 'max' },
     ),
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
+    loadRatio: metric(
+      client.Gauge,
+      'kafka_assignor_load_ratio',
+      "With weights, the heaviest member's load as a multiple of the mean; 0 on a former leader",
+      [],
+      { aggregator: 'max' },
+    ),
     moved: counter('kafka_assignor_partitions_moved_total', 'Partitions that changed owner; sum over all members'),
     pauses: histogram(
       'kafka_assignor_pause_seconds',
@@ -174,6 +182,15 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
     lastAssigned.set(consumer, assigned)
   }
 
+  /** The consumer that has last set each series of the load ratio. Others with its labels must not reset it. */
+  const leaders = new Map<string, WeakRef<object>>()
+  function setLoadRatio(consumer: object, labels: ConsumerLabels, ratio: number): void {
+    if (ratio > 0) leaders.set(keyOf(labels), new WeakRef(consumer))
+    else if (leaders.get(keyOf(labels))?.deref() === consumer) leaders.delete(keyOf(labels))
+    else return
+    metrics.loadRatio.set(labels, ratio)
+  }
+
   /** Starts the counters of rare events at 0, so that a query shows 0 for a healthy group instead of no data. */
   function startAtZero(labels: Labels): void {
     for (const counter of [metrics.storms, metrics.deadMembers]) add(counter, labels, 0)
@@ -183,15 +200,19 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
 
   return {
     started: (consumer, labels, status) => watchStalls(metrics.stall, consumer, { labels, status }),
-    rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves }) {
+    rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves, plan }) {
       startAtZero(labels)
       setAssigned(consumer, labels, assigned)
+      setLoadRatio(consumer, labels, loadRatioOf(plan ?? {}))
       add(metrics.moved, labels, countedMoves)
       add(metrics.lost, labels, lostMembership ? sizeOf(revoked) : 0)
       for (const [phase, ms] of Object.entries({ total: durationMs, ...phasesMs }))
         metrics.durations.observe({ ...labels, phase }, ms / 1000)
     },
-    ended: (consumer, labels) => setAssigned(consumer, labels, {}),
+    ended(consumer, labels) {
+      setAssigned(consumer, labels, {})
+      setLoadRatio(consumer, labels, 0)
+    },
     paused: (labels, ms) => metrics.pauses.observe(ofProcess(labels), ms / 1000),
     callbackFailed: (labels, callback) => add(metrics.callbackErrors, { ...labels, callback }),
     stormed: labels => add(metrics.storms, labels),

@@ -94,6 +94,8 @@ export interface FinishedRebalance {
    * `roundrobin` move needlessly. The sticky strategies take it from their own plan, so it is no check of those.
    */
   readonly minimumMoves: number
+  /** The heaviest member's load as a multiple of the mean, once the rebalance has ended. Present only with `weights`. */
+  readonly loadRatio?: number
   /**
    * Milliseconds from the leader's JoinGroup request to the end of this round. If an earlier round revoked the moved
    * partitions, the time counts from the JoinGroup request of that round.

@@ -1,5 +1,5 @@
 import { type GroupPlan, noPlan } from '../../assignment/leader'
-import { acceptPlan, keepAssignment, readAssignment } from '../../assignment/round-end'
+import { keepAssignment, readAssignment, rememberAndLogPlan } from '../../assignment/round-end'
 import { holdsPartitions, strategyOf } from '../../assignment/subscription'
 import { listOf } from '../../cluster/by-topic'
 import {
@@ -81,7 +81,7 @@ export class Rounds {
         throw error
       })
       this.isUnfinished = false
-      const synced = acceptPlan(this.group, joined, plan, this.timesOf(joined))
+      const synced = rememberAndLogPlan(this.group, joined, plan, this.timesOf(joined))
       this.joiningSince = null
       return { joined, plan, assignment, synced, syncSentAt }
     } finally {

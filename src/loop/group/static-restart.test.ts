@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals'
+import { statementOf } from '../../assignment/weights'
 import { connectionClosed } from '../../cluster/failures'
-import type { PartitionList, SubscriptionFields } from '../../protocol'
+import { encodeAssignment, type PartitionList, type SubscriptionFields } from '../../protocol'
 import { checkAssignment } from './static-restart'
 import { described, fakeMember, groupMember, metadata, synced, t } from './testing/fake-group'
 import { timed } from './testing/fake-timers'
@@ -19,7 +20,7 @@ function restarted(a: Described, b: Described, state = 'Stable') {
     metadata(Object.fromEntries(topics.flatMap(topic => (topic === 'gone' ? [] : [[topic, topic === 't' ? 4 : 2]])))),
   )
   const needsRound = async () => 'reason' in (await timed(checkAssignment(member.group, 'cooperative-sticky')))[0]
-  return { ...member, needsRound }
+  return { ...member, needsRound, response }
 }
 
 test.each<[string, Described, Described, boolean]>([
@@ -34,6 +35,22 @@ test.each<[string, Described, Described, boolean]>([
   const { needsRound, lines } = restarted(a, b)
   expect([await needsRound(), lines]).toEqual([expected, []])
 })
+
+test.each([
+  ['kept', { t: { 0: 3 } }, { t: { 0: 3 } }, false],
+  ['changed', { t: { 0: 3 } }, { t: { 0: 3.1 } }, true],
+  ['added', undefined, { t: { 0: 3 } }, true],
+  ['removed', { t: { 0: 3 } }, undefined, true],
+])(
+  'whether a restarted static member starts a round if it has %s its weights',
+  async (_, stated, weights, expected) => {
+    const { needsRound, group, response } = restarted([t(0)], [t(1, 2, 3)])
+    group.leader.configure({ weights })
+    const assignment = encodeAssignment({ partitions: t(1, 2, 3), weights: statementOf(stated) })
+    Object.assign(response.groups[0]!.members[1]!, { memberAssignment: Buffer.from(assignment) })
+    expect(await needsRound()).toBe(expected)
+  },
+)
 
 test('a restarted static member joins a rebalance that is under way, without a warning', async () => {
   const { needsRound, lines } = restarted([[]], [[]], 'PreparingRebalance')

@@ -1,6 +1,7 @@
 import { consoleConsumersOf } from '../../assignment/console-consumers'
 import { strategyOf } from '../../assignment/subscription'
 import type { TopicStates } from '../../assignment/topics'
+import { statementIn, statementOf } from '../../assignment/weights'
 import type { GroupDescription } from '../../cluster/requests'
 import { planInSlices } from '../../planner'
 import { sizeOf, subtract } from '../../planner/partition-lists'
@@ -28,10 +29,12 @@ export async function checkAssignment(
     const group = await coordinator.describeGroup()
     if (/Rebalance/.test(group?.state ?? '')) return { reason: 'the group is rebalancing' }
     const members = membersOf(group, protocol, coordinator.memberId)
+    const stated = statementIn(group!.members.map(({ memberAssignment }) => memberAssignment))
+    if (stated !== statementOf(leader.goals.weights)) return { reason: 'the weights have changed with a restart' }
     const subscribed = [...new Set(members.flatMap(each => each.topics))]
     const states = await topics.read(subscribed)
     const specs: Record<string, TopicSpec> = Object.fromEntries(states.found)
-    const request = { strategy: strategyOf(protocol), topics: specs, members, evenTopics: leader.evenTopics }
+    const request = { strategy: strategyOf(protocol), topics: specs, members, ...leader.goals }
     const plan = await planInSlices(request, yieldToEventLoop)
     const isRight = members.every(({ memberId, released }) => isSame(released, plan.assignment(memberId)))
     return isRight ? { topics: subscribed, states } : { reason: 'the assignment is out of date after a restart' }

@@ -21,7 +21,7 @@ export class ReportedGroup {
 
   constructor(
     private readonly strategy: Strategy,
-    options: AssignorOptions = {},
+    private readonly options: AssignorOptions = {},
   ) {
     const write = (level: string) => (fields: LogFields, message: string) =>
       void this.lines.push({ level, fields, message })
@@ -51,7 +51,7 @@ export class ReportedGroup {
       const lastGeneration = this.owned.has(memberId) ? this.generation : null
       return { memberId, owned: this.owned.get(memberId) ?? [], lastGeneration, ...common, ...says[memberId] }
     })
-    const request = { strategy: this.strategy, topics, members }
+    const request = { strategy: this.strategy, topics, members, weights: this.options.weights }
     const planned = plan(request)
     const current = plannedGroup(request)
     const counting = this.owners.after(planned, this.generation + 1, members, current.topics, () => false)
@@ -62,7 +62,7 @@ export class ReportedGroup {
     const report = { ...planReport, ...changes, planMs: 1, planFailed: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
-    const synced = this.reporter.synced({
+    const synced = this.reporter.logPlan({
       generation: ++this.generation,
       protocol,
       hasStockMember,

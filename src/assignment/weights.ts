@@ -1,0 +1,43 @@
+// A group is planned with its leader's weights. The leader states them in its own assignment, where DescribeGroups shows
+// them. In the subscriptions, they would fill the group's record in __consumer_offsets once for each member.
+
+import { weightsProblem } from '../planner/input/weights'
+import type { Weights } from '../planner/types'
+import { decodeAssignment, isWritable } from '../protocol'
+import { list } from '../report/log-lines'
+import type { Reporter } from '../report/reporter'
+
+/** The field `weights` of the assignment's extension: undefined without weights, and empty if they do not fit. */
+export function statementOf(weights: Weights = {}): string | undefined {
+  const text = JSON.stringify(weights)
+  if (text === '{}') return undefined
+  return isWritable(text) ? text : ''
+}
+
+/** Finds the leader's statement among all members' assignments. */
+export function statementIn(assignments: readonly (Uint8Array | null | undefined)[]): string | undefined {
+  return assignments.map(bytes => decodeAssignment(bytes).extension?.weights).find(text => text !== undefined)
+}
+
+/** The weights that a group was planned with. They are 'unknown' if they did not fit, or are malformed. Never throws. */
+export function statedWeights(assignments: Parameters<typeof statementIn>[0]): Weights | 'unknown' | undefined {
+  const text = statementIn(assignments)
+  if (text === undefined) return undefined
+  try {
+    const weights: Weights = JSON.parse(text)
+    return weightsProblem(weights) ? 'unknown' : weights
+  } catch {
+    return 'unknown'
+  }
+}
+
+/** Only the leader can tell, because other members may subscribe to topics that this one does not. */
+export function warnOfUnusedWeights(
+  reporter: Pick<Reporter, 'warnOnce'>,
+  subscribed: ReadonlySet<string>,
+  weights: Weights = {},
+): void {
+  const topics = list(Object.keys(weights).filter(topic => !subscribed.has(topic)))
+  const message = `The option weights names topics that no member subscribes to (${topics}); check their spelling`
+  if (topics) reporter.warnOnce('weights-unused', { topics }, message)
+}
