@@ -58,12 +58,22 @@ async function timePage(row: string, page: Page, count: number, act: () => Promi
   record(row, (metrics.find(({ name }) => name === 'TaskDuration')!.value * 1000) / count)
 }
 
+/** Another checkout may lack these flags. */
+const newerCommands = [
+  'inspect --load --seconds 1',
+  'inspect --strategy kafkajs --add 20',
+  'inspect --deploy',
+  'inspect --deploy --max-surge 1 --max-unavailable 0',
+]
+
 async function measureGroup(page: Page): Promise<void> {
   const size = { members: Number(values.members), topics: Number(values.topics), partitions: Number(values.partitions) }
   const flags = await formGroup(await startBroker(), size)
   for (const checkout of checkouts) {
     for (const command of ['inspect', 'inspect --add 20 --reasons'])
       timeCommand(`\`${command}\``, checkout, [...command.split(' '), ...flags])
+    for (const command of newerCommands)
+      if (checkout === root) timeCommand(`\`${command}\``, checkout, [...command.split(' '), ...flags])
     const server = spawn(process.execPath, [programOf(checkout), 'lab', ...flags])
     try {
       await page.goto(/http:\S+/.exec(String(await once(server.stdout, 'data')))![0])

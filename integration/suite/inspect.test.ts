@@ -74,6 +74,22 @@ test(`a group of kafkajs${isMissing('Java') ? '' : ', Java'} and malformed membe
   await expectLag(group, audit, 5)
 })
 
+test('a stable stock group is predicted exactly, whatever the order of its topics', async () => {
+  const topics = { 'stock-orders': 12, 'stock-payments': 5, 'stock-audit': 3 }
+  const group = await startGroup({ topics, assigner: 'stock', traffic: 0 })
+  await group.add('a', 'b', 'c')
+  const before = await group.settled()
+  const { whatIf, deploy } = await inspect(group, '--reasons', '--deploy')
+  expect(whatIf!.answer).toMatchObject({ strategy: 'kafkajs', moved: 0 })
+  expect(deploy!.now!.moved).toBeGreaterThan(deploy!.sticky.moved)
+  expect(deploy!.handOver.moved).toBe(20)
+
+  const leaving = (await inspect(group, '--remove', group.member('b').memberId!)).whatIf!
+  await group.member('b').stop()
+  const moved = movedBetween(before.owners, (await group.settled()).owners)
+  expect(moved.sort()).toEqual(leaving.members.flatMap(({ gains }) => partitionKeys(gains)).sort())
+})
+
 /** Stalls all handlers, produces records, and waits until `inspect` reports those records as the group's lag. */
 async function expectLag(group: GroupDriver, topic: string, partitions: number): Promise<void> {
   for (const member of group.running) await member.call('delay', 3_600_000)

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { type FakeMember, fakeCluster, groupOf, inspectJson } from '../../src/tools/testing/fake-broker'
 import { changeBetween, isBetweenRounds } from './changes'
-import { type History, observe } from './history'
+import { deserialize, type History, observe, serialize } from './history'
 
 type Members = Record<string, FakeMember>
 
@@ -15,6 +15,8 @@ async function snapshot(members: Members) {
 const has = (t: number[], says: FakeMember['says'] = {}): FakeMember => ({ topics: ['t'], assigned: { t }, says })
 const [v1, v2] = [{ version: 'v1' }, { version: 'v2' }]
 const waits = { ...has([], v2), told: { waiting: true } }
+const claiming = (t: number[], generation: number) => ({ ...has(t), released: { t }, generation })
+const revoking = { ...has([2]), claimed: { t: [2, 3] } }
 const two = { a: has([0, 1], v1), b: has([2, 3], v1) }
 
 test.each<[string | undefined, number | undefined, Members, Members]>([
@@ -28,8 +30,23 @@ test.each<[string | undefined, number | undefined, Members, Members]>([
   ['b handed over to c: 2 of 4 partitions moved.', 2, { ...two, c: waits }, { a: two.a, c: has([2, 3], v2) }],
   ['b handed over to c: 2 of 4 partitions moved.', 2, two, { ...two, b: has([], { leaving: true }), c: has([2, 3]) }],
   ['c joined, b left: 2 of 4 partitions moved.', 2, two, { a: two.a, c: two.b }],
-  ['b restarted: no partition moved.', 0, two, { a: two.a, b2: two.b }],
-  ['b restarted: 2 of 4 partitions moved.', 2, two, { a: has([0, 2]), b2: has([1, 3]) }],
+  ['b joined, b left: 2 of 4 partitions moved.', 2, two, { a: two.a, b2: two.b }],
+  ['b restarted: no partition moved.', 0, two, { a: two.a, b2: claiming([2, 3], 5) }],
+  [
+    'b restarted: 2 of 4 partitions moved.',
+    2,
+    two,
+    { a: has([0, 2]), b2: { ...claiming([2, 3], 5), assigned: { t: [1, 3] } } },
+  ],
+  // A static member whose instance id is its client id.
+  ['b restarted: no partition moved.', 0, { a: claiming([0, 1], 5), b: two.b }, { a: claiming([0, 1], 5), b2: two.b }],
+  // The new member claims what a rebalance between the snapshots gave it.
+  [
+    'b joined, b left: 2 of 4 partitions moved.',
+    2,
+    { a: claiming([0, 1], 5), b: two.b },
+    { a: claiming([0, 1], 7), b2: claiming([2, 3], 7) },
+  ],
   ['b #1234 joined: 1 of 4 partitions moved.', 1, two, { ...two, b: has([2]), 'b-1234': has([3]) }],
 ])('a change reads %s', async (text, moved, before, after) => {
   const change = changeBetween(await snapshot(before), await snapshot(after))
@@ -37,7 +54,8 @@ test.each<[string | undefined, number | undefined, Members, Members]>([
 })
 
 test('a cooperative rebalance is not over while a partition is unassigned', async () => {
-  expect(isBetweenRounds(await snapshot({ ...two, b: has([2]), c: has([]) }))).toBe(true)
+  expect(isBetweenRounds(await snapshot({ ...two, b: revoking, c: has([]) }))).toBe(true)
+  expect(isBetweenRounds(await snapshot({ ...two, b: has([2]) }))).toBe(false)
   expect(isBetweenRounds(await snapshot(two))).toBe(false)
 })
 
@@ -47,7 +65,7 @@ async function historyOf(...groups: Members[]): Promise<History> {
   return history!
 }
 const others = { c: has([0, 1]), d: has([2, 3]) }
-const revoked = { a: two.a, b: has([2]), c: has([]) }
+const revoked = { a: two.a, b: revoking, c: has([]) }
 
 test.each<[string, Members[], number, string]>([
   ['all stop, and two start', [two, {}, others], 4, 't-3: b → d, b has left'],
@@ -57,12 +75,21 @@ test.each<[string, Members[], number, string]>([
   ['a hand-over', [two, { a: two.a, c: has([2, 3], v2) }], 2, 't-3: b → c, b has handed over'],
   ['another subscription', [two, { a: has([0, 1, 2, 3]), b: {} }], 2, 't-3: b → a, b no longer subscribes to t'],
 ])('the total counts the partitions that are drawn as moved: %s', async (_, groups, total, reason) => {
-  const { moved, changes } = await historyOf(...groups)
-  expect([moved, changes[0]!.movedFrom.size]).toEqual([total, total])
-  expect(changes[0]!.reasons.get('t-3')).toContain(reason)
+  const { moved, change } = await historyOf(...groups)
+  expect([moved, change!.movedFrom.size]).toEqual([total, total])
+  expect(change!.reasons.get('t-3')).toContain(reason)
 })
 
 test('both rounds of a rebalance are one change', async () => {
-  const { changes } = await historyOf(two, revoked, revoked, { ...revoked, c: has([3]) })
-  expect(changes.map(({ text }) => text)).toEqual(['c joined: 1 of 4 partitions moved.'])
+  const { log } = await historyOf(two, revoked, revoked, { ...revoked, c: has([3]) })
+  expect(log.map(({ text }) => text)).toEqual(['c joined: 1 of 4 partitions moved.'])
 })
+
+test.each<[Members[]]>([[[two]], [[two, others]], [[two, {}]], [[others, two, revoked]]])(
+  'a stored history goes on like one that was never stored: %#',
+  async groups => {
+    const history = await historyOf(...groups)
+    const next = await snapshot({ ...revoked, c: has([3]) })
+    expect(observe(deserialize(serialize(history), next), next)).toEqual(observe(history, next))
+  },
+)

@@ -2,6 +2,7 @@
 
 import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
+import { maxOf } from '../../src/support/lists'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { partitionsOf } from '../../src/tools/scenario/scenario'
 import { type Member, nameOf, ownersOf, topicsOf } from './snapshot'
@@ -27,8 +28,7 @@ export interface Change {
 }
 
 /** Whether moving partitions are revoked and not yet assigned, so that it is too early to tell what has changed. */
-export const isBetweenRounds = ({ protocol, verdict }: Snapshot): boolean =>
-  protocol === 'cooperative-sticky' && namesOf(verdict?.unassigned ?? {}).length > 0
+export const isBetweenRounds = ({ verdict }: Snapshot): boolean => verdict?.isBetweenRounds ?? false
 
 /**
  * Returns undefined if both snapshots have the same members, with the same partitions.
@@ -47,6 +47,7 @@ export function changeBetween(before: Snapshot, after: Snapshot, earlier: LastOw
   const restarts = restartsAmong(
     gone.filter(old => !successors.has(old)),
     arrived,
+    restartTest(before, after),
   )
 
   const restarted = arrived.filter(({ memberId }) => [...restarts.values()].includes(memberId))
@@ -125,12 +126,34 @@ function successorOf(old: Member, before: Snapshot, after: Snapshot, owners: Map
   return wasLeaving || (old.version && next.version && old.version !== next.version) ? next : undefined
 }
 
-/** Maps the ids of members that are `gone` to those of members that `arrived` with the same client id and host. */
-function restartsAmong(gone: Member[], arrived: Member[]): Map<string, string> {
+/** Maps the ids of members that are `gone` to those of the members that `arrived` in their place. */
+function restartsAmong(gone: Member[], arrived: Member[], isRestart: ReturnType<typeof restartTest>) {
   const restarts = new Map<string, string>()
-  for (const { memberId, clientId, host } of arrived) {
-    const old = gone.find(each => each.clientId === clientId && each.host === host && !restarts.has(each.memberId))
-    if (old) restarts.set(old.memberId, memberId)
+  for (const next of arrived) {
+    const old = gone.find(each => !restarts.has(each.memberId) && isRestart(each, next))
+    if (old) restarts.set(old.memberId, next.memberId)
   }
   return restarts
+}
+
+/**
+ * As for the leader, a new member is an old one only if it has the same instance id, or has joined with the old one's
+ * partitions as its claims, as after a crash. Other pods can have the same client id and host.
+ */
+function restartTest(before: Snapshot, after: Snapshot) {
+  const generationOf = (member: Member | undefined) => member?.claimed.generation ?? null
+  const claimed = before.members.map(generationOf).filter(generation => generation !== null)
+  // Members claim what the generation before the current one gave them.
+  const generation = claimed.length > 0 ? maxOf(claimed) + 1 : Infinity
+  // An instance id that equals the client id cannot be seen. But only a static member is replaced without a rebalance.
+  const hasNoRebalance = before.members.some(
+    old => generationOf(old) !== null && generationOf(old) === generationOf(findIn(after, old.memberId)),
+  )
+  return (old: Member, next: Member): boolean => {
+    if (old.instanceId || next.instanceId) return old.instanceId === next.instanceId
+    if (old.clientId !== next.clientId) return false
+    const [claims, had] = [namesOf(next.claimed.partitions), new Set(namesOf(old.assigned))]
+    const isOwnClaim = claims.some(name => had.has(name)) && (generationOf(next) ?? Infinity) <= generation
+    return hasNoRebalance || (isOwnClaim && !next.claimed.held)
+  }
 }

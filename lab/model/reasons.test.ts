@@ -8,8 +8,9 @@ const runOf = (scenario: Scenario, name: string) => simulate(scenario).find(({ s
 
 test.each([...presets])('in preset $key, each move of each strategy has a reason, and had an owner', preset => {
   for (const run of simulate(preset))
-    for (const [step, { moved }] of run.outcomes.entries()) {
-      const lines = [...reasonsOf(preset, run, step).values()]
+    for (const [step, { moved, owners, firstOwned }] of run.outcomes.entries()) {
+      const reasons = [...reasonsOf(preset, run, step)]
+      const lines = reasons.flatMap(([name, line]) => (owners.has(name) && !firstOwned.has(name) ? line : []))
       expect(lines).toHaveLength(moved)
       expect(lines.filter(line => !/^\S+: \S+ → \S+, \w/.test(line) || line.includes('nobody'))).toEqual([])
     }
@@ -27,16 +28,36 @@ const start = {
 test.each<[string, Step]>([
   ['t-0: a → b, a has left', [{ do: 'leave', consumer: { id: 'a' } }]],
   [
-    'u-0: b → c, chain (t-0) → b (u-0) → c; a has crashed; c owned 0, target 1',
+    'u-0: b → c, a crashed: chain (t-0) → b (u-0) → c; a has crashed; c owned 0, target 1',
     [{ do: 'crash', consumer: { id: 'a' } }],
   ],
   ['t-0: a → b, a no longer subscribes to t', [{ do: 'subscribe', consumer: { id: 'a', topics: [] } }]],
-  ['u-1: → c, u-1 is new', [{ do: 'grow', topic: { topic: 'u', partitions: 2 } }]],
+  [
+    'u-1: → c, topic u grew to 2 partitions: u-1 gets its first owner, which is no move',
+    [{ do: 'grow', topic: { topic: 'u', partitions: 2 } }],
+  ],
   ['t-0: a → nobody, a has left', ['a', 'b'].map(id => ({ do: 'leave', consumer: { id } }))],
 ])('%s', (line, step) => {
   const scenario = { start, steps: [step] }
   for (const name of ['sticky', 'cooperative-sticky'])
     expect([...reasonsOf(scenario, runOf(scenario, name), 1).values()]).toContain(line)
+})
+
+test('each reason names the event, and the owner that the second round chose', () => {
+  let changedMinds = 0
+  for (let size = 0; size < 200; size++) {
+    const topics = ['a', 'b', 'c'].map((topic, t) => ({ topic, partitions: 1 + (Math.floor(size / 6 ** t) % 6) }))
+    const consumers = ['pod-1', 'pod-2', 'pod-3'].map(id => ({ id }))
+    const scenario: Scenario = { start: { topics, consumers }, steps: [[{ do: 'join', consumer: { id: 'pod-4' } }]] }
+    const run = runOf(scenario, 'cooperative-sticky')
+    const { before, owners, rounds } = run.outcomes[1]!
+    if ([...rounds[0]!.coming].some(([name, id]) => owners.get(name) !== id)) changedMinds++
+    for (const [name, line] of reasonsOf(scenario, run, 1)) {
+      expect(line).toMatch(new RegExp(`^${name}: ${before.get(name)} → ${owners.get(name)}, pod-4 joined: \\w`))
+      for (const [, link, to] of line.matchAll(/\((\S+)\) → ([\w-]+)/g)) expect(owners.get(link!)).toBe(to)
+    }
+  }
+  expect(changedMinds).toBeGreaterThan(0)
 })
 
 test('a strategy that moves less than the least possible by ignoring racks is told apart from an uneven one', () => {

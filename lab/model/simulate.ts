@@ -1,5 +1,6 @@
 /** Plays a scenario with each setup, and compares the moves with the least possible. */
 
+import { isSticky } from '../../src/planner'
 import { namesOf } from '../../src/planner/partition-lists'
 import { StickyAssignorError } from '../../src/support/errors'
 import {
@@ -23,7 +24,7 @@ export interface Outcome extends Played {
 }
 
 /** What a strategy has not achieved at the end of a change, and so how it can get by with fewer moves than `least`. */
-export type Shortfall = 'unread' | 'unfinished' | 'uneven' | 'racks'
+export type Shortfall = 'unread' | 'unfinished' | 'options' | 'uneven' | 'racks'
 
 export interface Run {
   readonly setup: Setup
@@ -100,6 +101,7 @@ function shortfallOf(change: readonly Outcome[]): Shortfall | undefined {
   const last = change.at(-1)!
   const { request, plan } = last.rounds.at(-1)!
   if (plan.report.handOver) return 'unfinished'
+  if (last.service.options) return isSticky(request.strategy) ? 'uneven' : 'options'
   const best = planAny({ ...request, strategy: 'sticky' })
   const bestCounts = best.memberIds.map(id => namesOf(best.assignment(id)).length)
   return String(countsOf(last).sort()) === String(bestCounts.sort()) ? 'racks' : 'uneven'

@@ -10,17 +10,24 @@ export type Member = Snapshot['members'][number]
 export const ownersOf = ({ members }: Snapshot): Map<string, string> =>
   new Map(members.flatMap(({ memberId, assigned }) => namesOf(assigned).map(name => [name, memberId])))
 
-/** A member's client id. If others in the snapshot have the same one, the end of its member id tells them apart. */
-export function nameOf({ clientId, memberId }: Member, { members }: Snapshot): string {
+/**
+ * A member's client id. If others in the snapshot have the same one, its instance id or the start of its UUID tells them
+ * apart. So the names sort like the member ids, on which the assignments of kafkajs and `range` depend.
+ */
+export function nameOf({ clientId, instanceId, memberId }: Member, { members }: Snapshot): string {
   const isShared = members.some(other => other.clientId === clientId && other.memberId !== memberId)
-  return isShared ? `${clientId} #${memberId.slice(-4)}` : clientId
+  return isShared ? `${clientId} #${instanceId ?? memberId.slice(clientId.length + 1, clientId.length + 5)}` : clientId
 }
 
 /** Turns a snapshot into a scenario without steps that starts with the live group's topics, members and assignment. */
 export function scenarioOf(snapshot: Snapshot): Scenario {
-  const { members } = snapshot
+  const leads = ({ memberId }: Member) => Number(memberId === snapshot.stockLeader?.memberId)
+  const members = snapshot.members.toSorted((a, b) => leads(b) - leads(a))
   const isRead = (topic: string) => members.some(({ subscription }) => subscription.topics.includes(topic))
-  const topics = topicsOf(snapshot).filter(({ topic }) => isRead(topic))
+  const topics = topicsOf(snapshot).filter(({ topic }) => members.length === 0 || isRead(topic))
+  // kafkajs deals the topics out in its leader's order.
+  const order = snapshot.stockLeader?.topics ?? []
+  topics.sort((a, b) => order.indexOf(a.topic) - order.indexOf(b.topic))
   // A faulty leader can assign a partition to two members. In `ownersOf`, it has one owner.
   const owners = ownersOf(snapshot)
   const consumers = members.map(member => {
@@ -32,7 +39,10 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
       owned: namesOf(assigned).filter(name => owners.get(name) === memberId),
     }
   })
-  return { start: { topics, consumers }, steps: [] }
+  const weights = snapshot.weights === 'unknown' ? undefined : (snapshot.weights ?? undefined)
+  const coPartitioned = snapshot.coPartitioned.length > 0 ? snapshot.coPartitioned : undefined
+  const options = (weights || coPartitioned) && { weights, coPartitioned }
+  return { start: { topics, consumers, options }, steps: [] }
 }
 
 /** Returns the group's topics with their partition counts. Topics that do not exist (count 0) are left out. */

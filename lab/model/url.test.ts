@@ -28,7 +28,7 @@ test.each(releasedUrls)('a released URL opens whole: $steps', ({ hash, steps }) 
   const stored = new URLSearchParams(hash.slice(1))
   const { scenario, step } = decode(hash)
   expect(scenario).toEqual(JSON.parse(Buffer.from(stored.get('group')!, 'base64').toString()))
-  expect([String(step), scenario.steps.map(describeStep)]).toEqual([stored.get('step'), steps])
+  expect([String(step), scenario.steps.map(each => describeStep(each))]).toEqual([stored.get('step'), steps])
 })
 
 // A preset's URL holds only its key and a step, so a changed scenario needs a new key.

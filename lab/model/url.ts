@@ -1,6 +1,18 @@
 /** Puts the scenario in the URL to share it: `#preset=KEY&step=N` if built in, else `#group=BASE64_JSON&step=N`. */
 
-import { integer, isObject, listOf, objectOf, optional, type Reader, text, wordOf } from '../../src/tools/fields'
+import { weightsProblem } from '../../src/planner/input/weights'
+import type { Weights } from '../../src/planner/types'
+import {
+  checked,
+  integer,
+  isObject,
+  listOf,
+  objectOf,
+  optional,
+  type Reader,
+  text,
+  wordOf,
+} from '../../src/tools/fields'
 import { type Action, type Scenario, servicesOf } from '../../src/tools/scenario/scenario'
 import { presets } from './presets'
 
@@ -53,7 +65,15 @@ const onTopic = objectOf('an action', { do: wordOf(['grow', 'delete'] as const),
 const verb = wordOf(['join', 'start', 'subscribe', 'leave', 'stop', 'crash'])
 const onConsumer = objectOf('an action', { do: verb, consumer, to: version })
 const action: Reader<Action> = (value, field) => (isObject(value) && value.topic ? onTopic : onConsumer)(value, field)
-const start = objectOf('a group', { topics: listOf('topics', topic), consumers: listOf('consumers', consumer) })
+const weights = optional(checked('weights', (value): value is Weights => !weightsProblem(value)))
+const options = optional(
+  objectOf('options', { weights, coPartitioned: optional(listOf('lists', listOf('names', name))) }),
+)
+const start = objectOf('a group', {
+  topics: listOf('topics', topic),
+  consumers: listOf('consumers', consumer),
+  options,
+})
 const scenario = objectOf('a scenario', { start, steps: listOf('steps', listOf('actions', action)) })
 
 /** Throws a message for the user if the scenario exceeds the `limits`, or if a step is impossible. */

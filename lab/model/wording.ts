@@ -15,21 +15,24 @@ export function parseTopics(text: string): Topic[] {
   return topics
 }
 
+const past = { join: 'joined', leave: 'left', crash: 'crashed', start: 'started', stop: 'stopped' }
+
 /** Describes a step, such as `c2 crashes, c3 and c4 join`. Adjacent actions of the same kind share a verb. */
-export function describeStep(step: Step): string {
+export function describeStep(step: Step, tense: 'present' | 'past' = 'present'): string {
+  const isPast = tense === 'past'
   const ids: string[] = []
   const phrases = step.flatMap((action, i) => {
     if ('topic' in action) {
       const { topic, partitions } = action.topic
-      return `topic ${topic} ${action.do === 'delete' ? 'is deleted' : `has ${counted(partitions, 'partition')}`}`
+      if (action.do === 'delete') return `topic ${topic} ${isPast ? 'was' : 'is'} deleted`
+      return `topic ${topic} ${isPast ? 'grew to' : 'has'} ${counted(partitions, 'partition')}`
     }
-    const { id } = action.consumer
-    if (action.do === 'subscribe')
-      return `${id} subscribes to ${enumerate(action.consumer.topics ?? ['every topic']) || 'nothing'}`
+    const { id, topics = ['every topic'] } = action.consumer
+    if (action.do === 'subscribe') return `${id} subscribe${isPast ? 'd' : 's'} to ${enumerate(topics) || 'nothing'}`
     ids.push(id)
     if (step[i + 1]?.do === action.do) return []
     const ending = ids.length > 1 ? '' : action.do === 'crash' ? 'es' : 's'
-    return `${enumerate(ids.splice(0))} ${action.do}${ending}`
+    return `${enumerate(ids.splice(0))} ${isPast ? past[action.do] : action.do + ending}`
   })
   return phrases.join(', ')
 }

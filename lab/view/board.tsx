@@ -39,8 +39,11 @@ function Board({ run, isFront }: { run: Run; isFront: boolean }) {
   const round = outcome.rounds.at(state.showsFirstRound ? 0 : -1)
   const picture = (state.showsFirstRound && round) || outcome
   const reasons = reasonsOf(state.scenario, run, state.step)
+  // The second round may give a revoked partition to another consumer than the first had in mind.
+  const next = new Map([...picture.coming].map(([name, id]) => [name, outcome.owners.get(name) ?? id]))
+  const before = new Map([...outcome.before, ...[...outcome.owners].filter(([name]) => outcome.firstOwned.has(name))])
   const rows = picture.members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
-    const [owned, coming] = [shareOf(id, picture.owners), shareOf(id, picture.coming)]
+    const [owned, coming] = [shareOf(id, picture.owners), shareOf(id, next)]
     const ifComing = setup.handsOver ? 'warms up' : 'waits'
     const ifNone = coming.size > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
     const summary = leaving ? `leaves · ${owned.size}` : owned.size || ifNone
@@ -60,7 +63,7 @@ function Board({ run, isFront }: { run: Run; isFront: boolean }) {
           onChange={i => showRound(i === 0)}
         />
       )}
-      <Rows board={setup.name} topics={service().topics} rows={rows} before={outcome.before} reasons={reasons} />
+      <Rows board={setup.name} topics={service().topics} rows={rows} before={before} reasons={reasons} />
       <footer>
         <details>
           <summary>Why</summary>

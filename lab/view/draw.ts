@@ -1,5 +1,6 @@
 import { render, type VNode } from 'preact'
 import { keepingFocus } from './focus'
+import { keepingPlace } from './scrolling'
 import './styles.css'
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
@@ -7,7 +8,7 @@ export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 /** Renders the page. Each partition that has changed its place slides from its old position to the new one. */
 export function draw(page: VNode): void {
   const before = reducedMotion.matches ? null : chipPositions()
-  keepingFocus(() => render(page, document.body))
+  keepingFocus(() => keepingPlace(() => render(page, document.body)))
   if (!before) return
   for (const [key, { chip, left, top }] of chipPositions()) {
     const old = before.get(key)

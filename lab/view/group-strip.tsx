@@ -1,7 +1,7 @@
 /** Shows a button for each topic and consumer. Clicking one opens a form, which adds a step to the scenario. */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { type Consumer, deployOf, podId, type Topic } from '../../src/tools/scenario/scenario'
 import { limits } from '../model/url'
 import { nextNames, parseTopics } from '../model/wording'
@@ -9,6 +9,7 @@ import { Button } from './controls'
 import { heirs } from './focus'
 import { Note } from './note'
 import { hueOf, topicLabel } from './rows'
+import { holdInPlace, reveal } from './scrolling'
 import { addSteps, attempt, openScenario, service, state, update } from './state'
 
 export function GroupStrip() {
@@ -24,8 +25,13 @@ export function GroupStrip() {
   }
   // When a form closes, the focus returns to the button that opened it. If that is gone too, to the one beside it.
   const openers = heirs(editor ?? '', topic ? 'new-topic' : 'new-consumer')
+  const hasForm = Boolean(topic || consumer || editor?.startsWith('new-'))
+  const form = useRef<HTMLDivElement>(null)
+  useLayoutEffect(() => void (hasForm && reveal(form.current!)), [editor])
   return (
-    <section class="strip" aria-label="Group" {...openers}>
+    <section class="strip" aria-label="Group" {...openers} onClickCapture={holdInPlace}>
+      {/* Below the buttons, a note that is scrolled into view would push them away from the pointer. */}
+      {!hasForm && <Note about="edit" />}
       <div class="line">
         <small>Group</small>
         <Edit class="token add" label="deploy" edit={deploy} />
@@ -33,26 +39,26 @@ export function GroupStrip() {
       </div>
       <div class="line">
         <small>Topics</small>
+        <Token opens="new-topic" kind="add" label="+ topic" />
         {topics.map(({ topic }, t) => (
           <Token key={topic} opens={`topic-${topic}`} kind="topic" style={hueOf(t)} label={topicLabel(t, topics)} />
         ))}
-        <Token opens="new-topic" kind="add" label="+ topic" />
       </div>
       <div class="line">
         <small>Consumers</small>
+        <Edit class="token add" label="+ 1" edit={addOne} />
+        <Token opens="new-consumer" kind="add" label="+ consumers …" />
         {ids.map(id => (
           <Token key={id} opens={`consumer-${id}`} kind="" label={id} />
         ))}
-        <Edit class="token add" label="+ 1" edit={addOne} />
-        <Token opens="new-consumer" kind="add" label="+ consumers …" />
       </div>
-      <div id="editor" key={editor}>
+      <div id="editor" key={editor} ref={form}>
         {(topic || editor === 'new-topic') && <TopicEditor topic={topic} taken={topics} />}
         {consumer && <ConsumerEditor consumer={consumer} topics={topics} />}
         {editor === 'new-consumer' && <NewConsumers topics={topics} taken={ids} />}
         {editor === 'new-group' && <NewGroup />}
       </div>
-      <Note about="edit" />
+      {hasForm && <Note about="edit" />}
     </section>
   )
 }

@@ -4,7 +4,7 @@ import { namesOf } from '../../src/planner/partition-lists'
 import { counted } from '../../src/report/wording'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import type { Change } from '../model/changes'
-import { type History, observe } from '../model/history'
+import { deserialize, type History, observe, serialize } from '../model/history'
 import { nameOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
 import { draw } from './draw'
@@ -17,7 +17,24 @@ const PATIENCE_MS = 15_000
 let seen: History | undefined
 /** Why the last poll has failed. */
 let problem: string | null | undefined
-const openedAt = Date.now()
+/** The key under which the tab keeps `seen`, so that it outlasts a reload, and a visit to another page. */
+let storageKey = ''
+
+function restore(snapshot: Snapshot): History | undefined {
+  try {
+    const stored = sessionStorage.getItem(storageKey)
+    return stored ? deserialize(stored, snapshot) : undefined
+  } catch {
+    // The browser forbids storage. The log then starts anew.
+    return undefined
+  }
+}
+
+addEventListener('pagehide', () => {
+  if (!seen) return
+  sessionStorage.clear()
+  sessionStorage.setItem(storageKey, serialize(seen))
+})
 
 /** Requests the group's latest snapshot from the server, redraws the page, and schedules the next request. */
 async function poll(): Promise<void> {
@@ -27,7 +44,10 @@ async function poll(): Promise<void> {
     .catch(() => ({ problem: silence, nextInMs: 2000 }))
   clearTimeout(patience)
   setTimeout(poll, response.nextInMs)
-  if (response.snapshot) seen = observe(seen, response.snapshot)
+  if (response.snapshot) {
+    storageKey = response.runId!
+    seen = observe(seen ?? restore(response.snapshot), response.snapshot)
+  }
   show(response.problem)
 }
 
@@ -42,7 +62,7 @@ const Status = ({ children }: { children: string }) => (
   </p>
 )
 
-function LivePage({ latest, stable, changes, moved }: History) {
+function LivePage({ since, latest, stable, change, log, moved }: History) {
   const lastKnown = `This is the last known picture, from ${timeOf((stable ?? latest).at)}.`
   const isOld = Boolean(problem) || stable !== latest
   return (
@@ -62,14 +82,14 @@ function LivePage({ latest, stable, changes, moved }: History) {
           </p>
         ))}
         {stable && isOld && !problem && <p class="faint">{lastKnown}</p>}
-        {stable && <Members snapshot={stable} change={changes[0]} />}
+        {stable && <Members snapshot={stable} change={change} />}
         <h2>
-          {counted(moved, 'partition')} moved since {timeOf(openedAt)}
+          {counted(moved, 'partition')} moved since {timeOf(since)}
         </h2>
         <p class="faint">The group is polled, so several quick rebalances can appear as one change, or as none.</p>
         <div role="log">
-          {changes.map(({ at, text }, i) => (
-            <p key={changes[i + 1]?.at ?? 0}>
+          {log.map(({ at, text }, i) => (
+            <p key={log[i + 1]?.at ?? 0}>
               <time class="faint">{timeOf(at)}</time> {text}
             </p>
           ))}
@@ -79,10 +99,17 @@ function LivePage({ latest, stable, changes, moved }: History) {
   )
 }
 
-function describeState({ at, state, protocol, members, topics, lag }: Snapshot): string {
+function describeState({ at, state, protocol, weights, members, topics, lag }: Snapshot): string {
   const partitions = Object.values(topics).reduce((sum, count) => sum + count, 0)
   const size = [counted(members.length, 'member'), counted(partitions, 'partition')]
-  return listed(state, protocol, ...size, partitions > 0 && describeLag(lag, partitions), `seen at ${timeOf(at)}`)
+  return listed(
+    state,
+    protocol,
+    weights && 'with weights',
+    ...size,
+    partitions > 0 && describeLag(lag, partitions),
+    `seen at ${timeOf(at)}`,
+  )
 }
 
 /** A partition without a committed offset has no known lag, so it must not pass for one that is caught up. */
@@ -99,6 +126,7 @@ const timeOf = (at: number): string => new Date(at).toLocaleTimeString()
 
 /** A link to the page that compares strategies, with a scenario in which one more consumer joins the live group. */
 function LabLink({ snapshot }: { snapshot: Snapshot }) {
+  if (snapshot.weights === 'unknown') return <span class="faint">The lab cannot read this group’s weights</span>
   const steps = [[{ do: 'join' as const, consumer: { id: 'one-more' } }]]
   const scenario = { ...scenarioOf(snapshot), steps }
   try {
@@ -137,6 +165,11 @@ function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | un
           </span>
         ))}
       </p>
+      {snapshot.behind.length > 0 && (
+        <p class="faint">
+          Furthest behind: {snapshot.behind.map(each => `${each.topic}-${each.partition} (${each.records})`).join(', ')}
+        </p>
+      )}
       <Rows
         board="live"
         topics={topics}

@@ -31,6 +31,9 @@ const App = () => (
 
 function Header() {
   const preset = presets.find(preset => preset === state.scenario)
+  const options = Object.entries(state.scenario.start.options ?? {})
+    .flatMap(([name, value]) => (value ? name : []))
+    .join(' and ')
   return (
     <header>
       <div>
@@ -53,6 +56,7 @@ function Header() {
         <CopyButton label="Copy link" text={() => new URL(encode(state), location.href).href} />
       </div>
       <p class="about">{preset?.about ?? 'This custom scenario is stored in the URL: copy the link to share it.'}</p>
+      {options && <p class="about">{`The package’s strategies use the live group’s ${options}.`}</p>}
     </header>
   )
 }

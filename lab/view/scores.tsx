@@ -11,6 +11,7 @@ const sessionTimeout = 30
 /** How a figure can be below the least possible: a word beside the figure, and a sentence below the table. */
 const shortfalls: Record<Shortfall, { word: string; why: string }> = {
   unread: { word: 'some unread', why: 'some partitions go to consumers that do not subscribe to them, or to none' },
+  options: { word: 'ignores options', why: 'the group’s weights and coPartitioned are ignored' },
   uneven: { word: 'but uneven', why: 'some consumers end up with more partitions than they need to have' },
   racks: { word: 'but off rack', why: 'more partitions than necessary end up in a rack without a replica' },
   unfinished: { word: 'unfinished', why: 'a deploy is cut short while pods still wait to hand over or to take over' },

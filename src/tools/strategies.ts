@@ -23,13 +23,13 @@ export function planAny({ strategy, ...group }: ToolRequest): Plan {
 /**
  * Returns the fewest moves that bring the group to the best balance.
  *
- * If the report is known to be optimal, or describes a hand-over, its `minimumMoves` is that number. Otherwise the
+ * If the report is known to be optimal, or describes a hand-over or a plan by weights, its `minimumMoves` is that number. Otherwise the
  * group is planned again with `sticky`, which always makes the fewest moves. That plan evens out the topics only if the
  * request's own strategy supports `evenTopics`.
  */
 export function fewestMoves(request: ToolRequest, { report }: Plan): number {
   const evenTopics = isSticky(request.strategy) && request.evenTopics
-  return report.spread.proven || report.handOver
+  return report.spread.proven || report.handOver || (report.load && isSticky(request.strategy))
     ? report.minimumMoves
     : plan({ ...request, strategy: 'sticky', evenTopics }).report.moved
 }

@@ -62,15 +62,16 @@ export const board = (name: string) => page.locator(`[aria-label="${name}"]`)
 
 export const chip = (name: string, partition: string) => board(name).locator(`.chip[title^="${partition}:"]`)
 
-/** Whether all of the element is on the screen, and clear of the playback buttons that float on a phone. */
+/** Whether all of the element is on the screen. */
 export const isInView = (element: Locator): Promise<boolean> =>
   element.evaluate(each => {
     const { top, bottom, left, right } = each.getBoundingClientRect()
-    const buttons = document.querySelector('.playback')
-    const isBelow = buttons && !buttons.contains(each) && getComputedStyle(buttons).position === 'fixed'
-    const end = isBelow ? buttons.getBoundingClientRect().top : innerHeight
-    return top >= 0 && left >= 0 && bottom <= end + 1 && right <= innerWidth
+    return top >= 0 && left >= 0 && bottom <= innerHeight + 1 && right <= innerWidth
   })
+
+/** Taps the screen of a phone, or clicks. Unlike a locator's `click`, this neither scrolls nor follows an element. */
+export const pressAt = (x: number, y: number) =>
+  page === tabs.get('phone') ? page.touchscreen.tap(x, y) : page.mouse.click(x, y)
 
 /** Taps a partition on a phone, or clicks it. Returns the explanation, which has to appear in view. */
 export async function pick(partition: Locator): Promise<string | null> {

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { describe, expect, test } from '@jest/globals'
-import { clientOf } from '../../../test/support/broker-view'
+import { clientOf, movedBetween } from '../../../test/support/broker-view'
 import type { GroupDriver } from '../../../test/support/driver'
 import { inspect } from '../../../test/support/inspect'
 import { startGroup } from '../../../test/support/shared-kafka'
@@ -122,6 +122,81 @@ describe.each(screens)('on a %s (needs Chromium)', screen => {
     server.kill('SIGUSR2')
     expect(await page.getByRole('status').textContent()).toMatch(/^This is the last known picture, from \d/)
     await screenshot(`live-hanging-${screen}`)
+  })
+
+  test('another pod with the same client id and host is no restart, and its moves are the leader’s', async () => {
+    const options = { stateDirectory: false } as const
+    group = await startGroup({ topics: { [`alike-${screen}`]: 12 }, traffic: 0, options })
+    for (const name of ['a', 'b', 'c']) await group.addWith(name, { clientId: 'pod' })
+    const { owners } = await group.settled()
+    await watch(group, screen)
+    await untilShown(group, owners)
+    await group.member('c').kill()
+    await group.addWith('d', { clientId: 'pod' })
+    const after = await group.settled()
+    await untilShown(group, after.owners)
+    expect([after.rebalance!.moved, await totalMoved()]).toEqual([4, 4])
+    expect(await page.getByRole('log').textContent()).not.toContain('restarted')
+  })
+
+  test('the page and inspect say that added partitions are not noticed yet', async () => {
+    const topic = `grown-${screen}`
+    group = await startGroup({ topics: { [topic]: 4 }, traffic: 0, consumer: { metadataMaxAge: 3_600_000 } })
+    await group.add('a', 'b')
+    const { owners } = await group.settled()
+    await watch(group, screen)
+    await untilShown(group, owners)
+    await group.grow(topic, 6)
+    const note = `has not noticed new partitions yet (${topic} 4-5)`
+    expect(await page.locator('.note', { hasText: note }).textContent()).toContain('metadataMaxAge')
+    expect((await inspect(group)).group!.notes).toEqual([expect.stringContaining(note)])
+    expect([await page.locator('.note').count(), await overflow()]).toEqual([1, 0])
+    await screenshot(`live-grown-${screen}`)
+  })
+
+  test('the log outlasts a visit to the lab and a reload, and an empty group keeps its topics there', async () => {
+    const topic = `kept-${screen}`
+    group = await startGroup({ topics: { [topic]: 6 } })
+    await group.add('a')
+    await watch(group, screen)
+    await untilShown(group, (await group.settled()).owners)
+    await group.add('b')
+    await untilLogged('b joined: 3 of 6 partitions moved')
+    const total = await page.locator('main > h2').textContent()
+    await page.getByText('Try changes in the lab').click()
+    await page.getByRole('heading', { name: 'one-more joins' }).waitFor()
+    for (const comeBack of [() => page.goBack(), () => page.reload()]) {
+      await comeBack()
+      expect(await page.locator('main > h2').textContent()).toBe(total)
+      expect(await page.getByRole('log').textContent()).toContain('b joined: 3 of 6')
+      expect(await pick(board('Members').locator('.moved').first())).toContain('b joined')
+    }
+
+    await group.nothingLost()
+    for (const member of group.running) await member.stop()
+    await page.locator('header', { hasText: 'Empty' }).waitFor()
+    await page.getByText('Try changes in the lab').click()
+    await page.getByRole('button', { name: `${topic} × 6` }).waitFor()
+    expect(await figuresOn('sticky')).toEqual(['0', '0', '6'])
+  })
+
+  test('the lab and inspect go by a live group’s weights', async () => {
+    const topic = `weighted-${screen}`
+    const weights = { [topic]: { 0: 10 } }
+    group = await startGroup({ topics: { [topic]: 7 }, traffic: 0, options: { weights } })
+    await group.add('a', 'b')
+    const before = await group.settled()
+    const { group: shown, whatIf } = await inspect(group, '--reasons')
+    expect(shown).toMatchObject({ weights, verdict: { balance: { min: 1, max: 6 }, optimum: true } })
+    expect(whatIf!.answer.reasons).toEqual([])
+    await watch(group, screen)
+    await page.locator('header', { hasText: 'with weights' }).waitFor()
+    await page.getByText('Try changes in the lab').click()
+    await page.getByText('use the live group’s weights').waitFor()
+    await group.add('c')
+    const moved = movedBetween(before.owners, (await group.settled()).owners)
+    expect(await figuresOn('cooperative-sticky')).toEqual([`${moved.length}`, '3', '1–3'])
+    await screenshot(`weights-${screen}`)
   })
 
   test('when all consumers stop and two start, the total counts what is drawn as moved', async () => {

@@ -146,7 +146,7 @@ test('shows both rounds of a rebalance, and why each partition moved', async () 
   expect(await ownersOn('cooperative-sticky', '.coming')).toEqual({ 't-6': 'Z' })
   await board('sticky').getByText('Why').click()
   expect((await board('sticky').locator('pre').textContent())?.match(/^t-\d/gm)).toHaveLength(4)
-  await board('sticky').getByTitle('t-6: X → Z, X owned 4, target 3').waitFor()
+  await board('sticky').getByTitle('t-6: X → Z, W crashed, Z joined: X owned 4, target 3').waitFor()
 })
 
 test('copies a link and the plan request of the round shown; without a clipboard it opens a tab', async () => {

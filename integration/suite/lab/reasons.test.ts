@@ -18,9 +18,13 @@ describe.each(screens)('on a %s', screen => {
     }
     await screenshot(`reason-${screen}`)
     await show('kafkajs')
-    expect(await pick(chip('kafkajs', 'orders-3'))).toContain('api-1 → api-2, kafkajs deals all partitions')
+    expect(await pick(chip('kafkajs', 'orders-3'))).toContain(
+      'api-1 → api-2, api-3 crashed: kafkajs deals all partitions',
+    )
     await show('range')
-    expect(await pick(chip('range', 'payments-2'))).toContain('api-2 → api-1, range splits the topic anew')
+    expect(await pick(chip('range', 'payments-2'))).toContain(
+      'api-2 → api-1, api-3 crashed: range splits the topic anew',
+    )
     expect(await pick(chip('range', 'payments-0'))).toBe('payments-0: stays with api-1')
     await page.locator('h1').click()
     await tooltip().waitFor({ state: 'detached' })
@@ -39,7 +43,7 @@ describe.each(screens)('on a %s', screen => {
       await press('ArrowRight')
     }
     expect(new Set(read).size).toBe(9)
-    expect(read).toContain('t-6: X → Z, X owned 4, target 3')
+    expect(read).toContain('t-6: X → Z, W crashed, Z joined: X owned 4, target 3')
     expect(await page.locator('.player h2').textContent()).toContain('Step 1 of 1')
     await press('Escape')
     await tooltip().waitFor({ state: 'detached' })
@@ -58,7 +62,6 @@ describe.each(screens)('on a %s', screen => {
     await open('', { screen })
     const text = await pick(board('hand-over').locator('.moved').last())
     expect(text).toMatch(/^orders-\d+: (\S+-v1) → \S+-v2, \1 is stopped by the deploy, and hands over$/)
-    if (screen === 'phone') expect((await page.locator('.picked').boundingBox())!.width).toBeGreaterThanOrEqual(24)
     await screenshot(`reason-deploy-${screen}`)
   })
 

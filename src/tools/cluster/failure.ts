@@ -105,3 +105,10 @@ const explanations = new Map([
   ['KafkaJSConnectionClosedError', 'the connection was closed'],
   ['EmptyResponseError', 'the response is empty'],
 ])
+
+/** The reason for a failed request in a few words. */
+export const shortReason = (error: unknown): string => {
+  if (error instanceof CommandError) return error.message
+  const failure = rootCause(error)
+  return kafkaErrorOf(failure) ?? connectionReason(failure, false)
+}

@@ -57,6 +57,7 @@ a
   Client      client-a at 10.0.0.1
 
 Lag         6 records; 1 partition without a committed offset
+Behind      t-1: 6 records, on a
 Note        the group is rebalancing (PreparingRebalance); brokers return assignments only for a stable group
 `)
   expect((await inspect('--timeout 600 --add 1')).stderr).toContain('the group is still rebalancing')

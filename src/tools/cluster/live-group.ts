@@ -1,15 +1,15 @@
 import { Topics } from '../../assignment/topics'
-import { byName, byTopic, nameOf } from '../../cluster/by-topic'
+import { statedWeights } from '../../assignment/weights'
+import { nameOf } from '../../cluster/by-topic'
 import { topicErrors } from '../../cluster/codes'
 import { backoffMs } from '../../cluster/failures'
-import type { GroupDescription, MetadataResponse, OffsetsResponse } from '../../cluster/requests'
+import type { GroupDescription, MetadataResponse } from '../../cluster/requests'
 import type { TopicSpec } from '../../planner/types'
 import { claimsOf, decodeAssignment, decodeSubscription, NameTable } from '../../protocol'
-import { groupBy } from '../../support/lists'
 import { CommandError } from '../command'
-import { kafkaErrorOf } from '../error-names'
 import { type GroupConnection, offsetsTopic } from './connection'
-import { connectionReason, rootCause } from './failure'
+import { rootCause, shortReason } from './failure'
+import { byPartition, readEndOffsets } from './offsets'
 
 export type LiveGroup = Awaited<ReturnType<typeof readDetails>>
 export type LiveMember = ReturnType<typeof readMember>
@@ -126,6 +126,8 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
     /** The name of the group's assignor, possibly one of another client. Empty until the group has chosen one. */
     protocol,
     members,
+    /** The weights that the leader has planned with, if any. `unknown` if it has not stated them readably. */
+    weights: statedWeights(description.members.map(({ memberAssignment }) => memberAssignment)),
     /**
      * The partition counts of the group's topics, 0 for a missing topic. For a group without members, the topics are
      * those with committed offsets.
@@ -166,40 +168,6 @@ function readMember(member: GroupDescription['members'][number], protocol: strin
   const claims = claimsOf(subscription, protocol, names)
   const assignment = decodeAssignment(member.memberAssignment, names)
   return { memberId, clientId, host, instanceId, metadata, subscription, claims, assignment }
-}
-
-/** Turns a response into pairs like `['orders-3', 120]`, omitting -1 (no offset). Throws on any partition's error. */
-const byPartition = (response: OffsetsResponse): [string, number][] =>
-  [...byName(response)].flatMap(([name, { offset, error }]) => {
-    if (error) throw error
-    return Number(offset) < 0 ? [] : [[name, Number(offset)]]
-  })
-
-/** Asks the partition leaders for the end offsets, keyed like `orders-3`. `failures` has each failed topic's reason. */
-async function readEndOffsets({ cluster }: GroupConnection, metadata: MetadataResponse | undefined) {
-  const { brokers = [], topicMetadata = [] } = metadata ?? {}
-  const failures = new Map<string, string>()
-  const all = topicMetadata.flatMap(({ topic, partitionMetadata }) =>
-    partitionMetadata.map(each => ({ topic, ...each })),
-  )
-  const responses = [...groupBy(all, ({ leader }) => leader)].map(async ([nodeId, led]) => {
-    const topics = byTopic(led, ({ partitionId }) => ({ partition: partitionId }))
-    try {
-      const leader = brokers.find(broker => broker.nodeId === nodeId)
-      if (!leader) throw new CommandError('STICKY_ERR_CLUSTER', 'a partition has no leader')
-      return byPartition(await cluster.send(leader, broker => broker.listOffsets({ topics })))
-    } catch (error) {
-      for (const { topic } of topics) failures.set(topic, shortReason(error))
-      return []
-    }
-  })
-  return { offsets: new Map((await Promise.all(responses)).flat()), failures }
-}
-
-const shortReason = (error: unknown): string => {
-  if (error instanceof CommandError) return error.message
-  const failure = rootCause(error)
-  return kafkaErrorOf(failure) ?? connectionReason(failure, false)
 }
 
 const maxListedGroups = 20

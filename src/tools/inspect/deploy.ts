@@ -2,12 +2,12 @@
 
 import { partitionsOf } from '../../planner/input/numbered-group'
 import { namesOf } from '../../planner/partition-lists'
-import { readCoPartitioning } from '../../planner/sticky/co-partitioning'
 import { StickyAssignorError } from '../../support/errors'
 import { InputError, matchFlag, UsageError } from '../command'
 import type { DryRunRequest } from '../plan/read-request'
 import { begin, playStep, type Way } from '../scenario/play'
 import { deployOf, podId, type Service } from '../scenario/scenario'
+import { coPartitionedIn } from './request'
 
 /** Reads a Deployment's limits. Each is a number of pods or a percentage, as in Kubernetes. */
 export function limitsOf(flags: Partial<Record<'max-surge' | 'max-unavailable', string>>) {
@@ -73,7 +73,7 @@ export function predictDeploy(request: DryRunRequest, limits: ReturnType<typeof 
 }
 
 function serviceOf(request: DryRunRequest): Service {
-  const { topics, members, evenTopics, partitionOrder } = request
+  const { topics, members, evenTopics, weights, partitionOrder } = request
   const read = new Set(members.flatMap(member => member.topics))
   return {
     topics: Object.entries(topics).flatMap(([topic, spec]) =>
@@ -82,7 +82,7 @@ function serviceOf(request: DryRunRequest): Service {
     consumers: inArbitraryOrder(members).map(({ memberId: id, topics, rackId, owned = [], released = [] }) => {
       return { id, topics, rackId: rackId ?? undefined, owned: [...namesOf(owned), ...namesOf(released)] }
     }),
-    options: { coPartitioned: [...new Set(readCoPartitioning(request).values())], evenTopics, partitionOrder },
+    options: { coPartitioned: coPartitionedIn(request), evenTopics, weights, partitionOrder },
   }
 }
 

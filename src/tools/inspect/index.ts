@@ -2,8 +2,9 @@ import { writeFile } from 'node:fs/promises'
 import { StickyAssignorError } from '../../support/errors'
 import { printableJson } from '../../support/printable'
 import { GroupConnection } from '../cluster/connection'
-import { readGroup } from '../cluster/live-group'
-import { type Command, CommandError, oneOf, parseFlags, UsageError, write } from '../command'
+import { type LiveGroup, readGroup } from '../cluster/live-group'
+import { sampleTraffic } from '../cluster/offsets'
+import { type Command, CommandError, integerFlag, oneOf, parseFlags, UsageError, write } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { errorName } from '../error-names'
 import { isObject } from '../fields'
@@ -12,7 +13,8 @@ import { maxRequestBytes, parseRequest } from '../plan/parse-request'
 import { readRequest } from '../plan/read-request'
 import { strategies } from '../strategies'
 import { limitsOf, predictDeploy } from './deploy'
-import { type Report, reportOn } from './report'
+import { type Load, loadOf } from './load'
+import { type Report, readersOf, reportOn } from './report'
 import { requestOf, strategyOf } from './request'
 import { renderText } from './text'
 import { changesOf, whatIf } from './what-if'
@@ -20,8 +22,13 @@ import { changesOf, whatIf } from './what-if'
 const help = `Usage: kafkajs-sticky-assignor inspect --brokers host:port,… --group ID [options]
        kafkajs-sticky-assignor inspect --replay FILE [options]
 
-Shows each member's subscription, assignment, claims and lag, whatever client it uses, and whether the assignment is
-balanced. It is read-only.
+Shows each member's subscription, assignment, claims and lag, whatever client it uses, and whether the members have even
+numbers of partitions, or are balanced by the group's weights. It is read-only.
+
+Find busy partitions:
+  --load                    watch the ends of the logs, show the records a second that arrive for each member, and
+                            print the option "weights" if it would relieve the heaviest. Each record counts the same
+  --seconds N               for how long to watch; default: 10
 
 Predict a rebalance, without changing the group:
   --add N[=topic,…]         N members join, by default with the most common subscription; repeatable
@@ -64,7 +71,7 @@ export const inspectCommand: Command = {
   },
 }
 
-const detailFlags = { 'max-surge': 'deploy', 'max-unavailable': 'deploy' } as const
+const detailFlags = { seconds: 'load', 'max-surge': 'deploy', 'max-unavailable': 'deploy' } as const
 
 type Flags = ReturnType<typeof readFlags>
 
@@ -78,6 +85,8 @@ function readFlags(args: string[]) {
     claims: { type: 'string' },
     'even-topics': { type: 'string' },
     reasons: { type: 'boolean', default: false },
+    load: { type: 'boolean', default: false },
+    seconds: { type: 'string' },
     deploy: { type: 'boolean', default: false },
     'max-surge': { type: 'string' },
     'max-unavailable': { type: 'string' },
@@ -95,6 +104,7 @@ function readFlags(args: string[]) {
     changes,
     wantsPlan: hasChanges || values.reasons || (!values.deploy && (strategy !== undefined || claims === 'joined')),
     limits: limitsOf(values),
+    seconds: integerFlag('--seconds', 'seconds', values.seconds ?? '10', 1, 3600),
     strategy: strategy === undefined ? undefined : oneOf('--strategy', strategies, strategy),
     claims: claims === undefined ? undefined : oneOf('--claims', ['current', 'joined'], claims),
     evenTopics: even === undefined ? undefined : oneOf('--even-topics', ['true', 'false'], even) === 'true',
@@ -103,15 +113,22 @@ function readFlags(args: string[]) {
 }
 
 async function inspect(flags: Flags): Promise<Report> {
-  const { changes, wantsPlan, evenTopics, reasons, save } = flags
   const connection = new GroupConnection(await connectionSettings(flags))
+  return inspectWith(connection, flags).finally(() => connection.close())
+}
+
+async function inspectWith(connection: GroupConnection, flags: Flags): Promise<Report> {
+  const { changes, wantsPlan, evenTopics, reasons, save } = flags
   const named = [...changes.add.flatMap(({ topics }) => topics ?? []), ...changes.partitions.keys()]
-  const group = await readGroup(connection, named).finally(() => connection.close())
-  const report = { group: reportOn(group, evenTopics), whatIf: null, deploy: null }
-  if (!wantsPlan && !flags.deploy && save === undefined) return report
+  const group = await readGroup(connection, named)
+  const report = { group: reportOn(group, evenTopics), load: null, whatIf: null, deploy: null }
+  const wantsRequest = wantsPlan || flags.deploy || save !== undefined
+  if (!wantsRequest && !flags.load) return report
   const advice = 'perhaps waiting for running handlers: try again, or raise --timeout'
   if (!['Stable', 'Empty'].includes(group.state))
     throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}), ${advice}`)
+  const load = flags.load ? await measure(connection, group, flags.seconds) : null
+  if (!wantsRequest) return { ...report, load }
   const request = requestOf(group, flags)
   if (save !== undefined)
     await writeFile(save, `${JSON.stringify(request)}\n`).catch(error => {
@@ -121,19 +138,28 @@ async function inspect(flags: Flags): Promise<Report> {
   const isModelled = (flags.strategy ?? strategyOf(group)) !== undefined
   return {
     ...report,
+    load,
     whatIf: wantsPlan ? whatIf(read, changes) : null,
     deploy: flags.deploy ? predictDeploy(read, flags.limits, isModelled) : null,
   }
 }
 
+async function measure(connection: GroupConnection, group: LiveGroup, seconds: number): Promise<Load> {
+  if (group.members.length === 0) throw new CommandError('STICKY_ERR_EMPTY_GROUP', '--load: the group has no members')
+  const topics = Object.keys(group.topics).filter(topic => group.topics[topic]! > 0)
+  return loadOf({ topics: group.specs, members: readersOf(group) }, await sampleTraffic(connection, topics, seconds))
+}
+
 async function replay({ changes, strategy, evenTopics, reasons, ...flags }: Flags, file: string): Promise<Report> {
-  for (const other of ['group', 'brokers', 'config', 'save', 'claims'] as const)
-    if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
+  for (const other of ['group', 'brokers', 'config', 'save', 'claims', 'load'] as const)
+    if (flags[other] !== undefined && flags[other] !== false)
+      throw new UsageError(`--${other} cannot be combined with --replay`)
   const saved = parseRequest(await readInputFile(file, '--replay', maxRequestBytes))
   const overrides = { reasons, ...(strategy && { strategy }), ...(evenTopics !== undefined && { evenTopics }) }
   const request = readRequest(isObject(saved) ? { ...saved, ...overrides } : saved)
   return {
     group: null,
+    load: null,
     whatIf: flags.wantsPlan || !flags.deploy ? whatIf(request, changes) : null,
     deploy: flags.deploy ? predictDeploy(request, flags.limits, true) : null,
   }

@@ -49,6 +49,11 @@ Balance     2 to 4 partitions per member, which is not optimal: 2 moves would gi
 Unassigned  1: audit 1
 Unreadable  evil\\u{1b}[2J
 Lag         54 records; 2 partitions without a committed offset
+Behind      audit-1: 6 records
+Behind      audit-2: 6 records, on node-2
+Behind      orders-1: 6 records, on node-1
+Behind      orders-2: 6 records, on node-1
+Behind      orders-3: 6 records, on java-1
 Note        topic gone does not exist
 
 What if java-1 leaves, 1 member joins and reads audit, orders? With sticky:
@@ -66,9 +71,9 @@ New members have placeholder ids. Their real ids decide which of them gets which
 })
 
 test('renders a cooperative plan without changes', async () => {
-  fakeCluster({ t: 4 }, groupOf({ a: t([0, 1, 2]), b: t([], { claimed: { t: [0] }, generation: 2 }) }))
+  fakeCluster({ t: 4 }, groupOf({ a: t([0, 1, 2]), b: t([], { claimed: { t: [3] }, generation: 2 }) }))
   const text = await textOf('--reasons')
-  expect(text).toContain('Before      1: t 0; generation 2, held when it last joined\n')
+  expect(text).toContain('Before      1: t 3; generation 2, held when it last joined\n')
   const note = 'moving partitions are unassigned between the two rounds of a cooperative rebalance'
   expect(text).toContain(`Note        ${note}`)
   expect(text).toContain('What if the group rebalances as it is? With cooperative-sticky:\n')
@@ -77,6 +82,31 @@ test('renders a cooperative plan without changes', async () => {
   expect(text.match(/^Note/gm)).toHaveLength(1)
   expect(text).toMatch(/\n {2}t-2: a → b.*\n/)
 })
+
+test('lists the partitions that are furthest behind first', async () => {
+  const broker = fakeCluster({ t: 9 }, groupOf({ a: t([0, 1, 2, 3]), b: t([4, 5, 6, 7, 8]) }))
+  const ends = [500, 3, 4, 903, 3, 3, 23, 3, 3].map((offset, partition) => ({ partition, offset: `${offset}` }))
+  broker.listOffsets = async () => ({ responses: [{ topic: 't', partitions: ends }] })
+  expect((await textOf('')).match(/(?<=^Behind +)t.*/gm)).toEqual([
+    't-3: 900 records, on a',
+    't-6: 20 records, on b',
+    't-2: 1 record, on a',
+  ])
+})
+
+test.each(['cooperative-sticky', 'sticky', 'range'])(
+  'says when a %s group will notice added partitions',
+  async protocol => {
+    const topics = ['t', 'u']
+    fakeCluster(
+      { t: 4, u: 1 },
+      groupOf({ a: t([0], { topics, claimed: { t: [0, 1] } }), b: t([1], { topics }) }, protocol),
+    )
+    expect((await inspectJson()).group!.notes).toEqual([
+      expect.stringMatching(/not noticed new partitions yet \(t 2-3 · u 0\).*metadataMaxAge/),
+    ])
+  },
+)
 
 test('shows who waits, warms up and leaves, and predicts the hand-over that is under way', async () => {
   const says = { version: 'v2', waiting: true, warmsUp: true }
@@ -124,8 +154,12 @@ const u = { topics: ['u'], assigned: { u: [0] } }
 const badUserData = { bytes: { memberMetadata: hex('0000 00000001 0001 74 00000002 7b7d') } }
 
 test.each<[string, Record<string, FakeMember>, RegExp]>([
-  ['an empty group as balanced', {}, /Balance +0 partitions per member, which is optimal/],
-  ['shares that the subscriptions force as optimal', { a: u, b: t([0, 1, 2]) }, /1 to 3 .* which is optimal/],
+  ['an empty group as balanced', {}, /Balance +0 partitions per member, which is balanced in number of partitions;/],
+  [
+    'shares that the subscriptions force as balanced',
+    { a: u, b: t([0, 1, 2]) },
+    /1 to 3 .* which is balanced in number of partitions;/,
+  ],
   ['balance and moves in units', { a: withUnit, b: joins }, /as even as it can be.*Moves +0 of 2/s],
   ['partitions with two owners', { a: t([0, 1]), b: t([1, 2]) }, /not optimal.*Twice +1: t 1\n/s],
   ['nonexistent and unsubscribed partitions', { a: stray }, /not optimal.*Stray +a has 2: t 7 · u 0/s],

@@ -1,18 +1,25 @@
 import { plan, unevenTopics } from '../../planner'
+import { weightOf } from '../../planner/input/weights'
 import { partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../planner/partition-lists'
-import { readCoPartitioning, topicsTogether } from '../../planner/sticky/co-partitioning'
+import { topicsTogether } from '../../planner/sticky/co-partitioning'
+import type { PartitionList, Weights } from '../../planner/types'
 import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
 import { maxOf, minOf } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
 import type { Deploy } from './deploy'
+import type { Load } from './load'
+import { coPartitionedIn, stockLeaderOf } from './request'
 import { surplusOf } from './surplus'
+import { notesOnUnassigned, whyUnassigned } from './unassigned'
 import type { WhatIf } from './what-if'
 
 /** The result of the `inspect` command. `--format json` prints it, and text.ts renders it for `--format text`. */
 export interface Report {
   /** The current state of the group. Null with `--replay`, which reads a saved request instead of a live group. */
   readonly group: GroupReport | null
+  /** The traffic of the members. Null without `--load`. */
+  readonly load: Load | null
   /** The predicted rebalance. Null if no flag, such as `--add`, asked for a prediction. */
   readonly whatIf: WhatIf | null
   /** The predicted rolling deploy. Null without `--deploy`. */
@@ -30,10 +37,39 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
   const members = group.members.map(member => memberReport(member, group))
   const notes = [...group.notes, ...notesOn(group)]
   if (members.some(({ handOver }) => handOver)) notes.push('a hand-over is under way, so the balance is not final')
-  if (protocol === 'cooperative-sticky' && verdict && sizeOf(verdict.unassigned) > 0)
-    notes.push('moving partitions are unassigned between the two rounds of a cooperative rebalance: try again')
+  if (verdict) notes.push(...notesOnUnassigned(verdict))
   const lag = sumOfLags(Object.entries(topics).map(([topic, count]) => (count > 0 ? lags.get(topic) : [])))
-  return { groupId, state, protocol, topics, members, verdict, lag, notes }
+  const weights = group.weights ?? null
+  const leader = stockLeaderOf(group)
+  return {
+    groupId,
+    state,
+    protocol,
+    topics,
+    weights,
+    /** The topics that the members' option of this name keeps together. */
+    coPartitioned: coPartitionedIn({ topics: group.specs, members: readersOf(group) }),
+    /** In a stock group, a member whose order of topics gives the current assignment. */
+    stockLeader: leader ? { memberId: leader.memberId, topics: leader.subscription.topics } : null,
+    members,
+    verdict,
+    lag,
+    behind: furthestBehind(group),
+    notes,
+  }
+}
+
+const maxBehind = 5
+
+/** The partitions with the most lag, each with its owner, if it has one. */
+function furthestBehind({ lags, members }: LiveGroup) {
+  const owns = (topic: string, id: number) => (member: LiveMember) =>
+    member.assignment.partitions.some(list => list.topic === topic && list.partitions.includes(id))
+  return [...lags]
+    .flatMap(([topic, all]) => all.flatMap((records, partition) => (records ? { topic, partition, records } : [])))
+    .sort((a, b) => b.records - a.records)
+    .slice(0, maxBehind)
+    .map(each => ({ ...each, memberId: members.find(owns(each.topic, each.partition))?.memberId ?? null }))
 }
 
 function memberReport({ metadata, subscription, claims, assignment, ...ids }: LiveMember, { state, lags }: LiveGroup) {
@@ -64,13 +100,18 @@ function memberReport({ metadata, subscription, claims, assignment, ...ids }: Li
   } as const
 }
 
-/** Checks whether a stable group's assignment covers every partition once, and compares it with the best possible. */
-function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: boolean) {
-  const members = group.members.map(({ memberId, subscription, claims: { coPartitioned }, assignment }) => {
+/** The members as the planner takes them. Each owns the part of its assignment that it can read; the rest is `stray`. */
+export const readersOf = ({ topics: sizes, members }: LiveGroup) =>
+  members.map(({ memberId, subscription, claims: { coPartitioned }, assignment }) => {
     const subscribed = new Set(subscription.topics.filter(topic => sizes[topic]! > 0))
     const owned = partitionsWhere(assignment.partitions, (topic, id) => subscribed.has(topic) && id < sizes[topic]!)
     return { memberId, topics: [...subscribed], owned, coPartitioned, stray: subtract(assignment.partitions, owned) }
   })
+
+/** Checks whether a stable group's assignment covers every partition once, and compares it with the best possible. */
+function verdictOn(group: LiveGroup, evenTopics: boolean) {
+  const { topics: sizes, specs } = group
+  const members = readersOf(group)
   const shares = members.map(({ owned }) => owned)
   const loads = members.filter(({ topics }) => topics.length > 0).map(({ owned }) => sizeOf(owned))
   loads.sort((a, b) => a - b)
@@ -81,25 +122,41 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
     partitionsByTopic(
       [...owners].map(([topic, counts]) => ({ topic, partitions: counts.flatMap((n, p) => (test(n) ? p : [])) })),
     )
+  const unassigned = withOwners(count => count === 0)
   const assignedTwice = withOwners(count => count > 1)
   const stray = members.flatMap(({ memberId, stray }) =>
     stray.length > 0 ? { memberId, partitions: partitionsByTopic(stray) } : [],
   )
   // The request omits the members' racks. Racks affect neither the best balance nor whether a topic is even.
-  const request = { strategy: 'sticky', topics: specs, members } as const
-  const uneven = unevenTopics(request).map(topic => {
+  const weights = group.weights === 'unknown' ? undefined : group.weights
+  const request = { strategy: 'sticky', topics: specs, members, weights } as const
+  const isJudged = group.weights !== 'unknown'
+  const uneven = (isJudged ? unevenTopics(request) : []).map(topic => {
     const counts = shares.map(share => sizeOf(share.filter(list => list.topic === topic)))
     return { topic, min: minOf(counts), max: maxOf(counts) }
   })
   const evensTopics = evenTopics && uneven.length > 0
   const best = plan({ ...request, evenTopics: evensTopics }).report
-  const lists = [...new Set(readCoPartitioning({ topics: specs, members }).values())]
+  const lists = coPartitionedIn(request)
   return {
     /** The lowest and highest partition count among members that subscribe to an existing topic. */
     balance: { min: loads[0] ?? 0, max: loads.at(-1) ?? 0 },
-    /** The lowest and highest partition count in the most even assignment that the subscriptions allow. */
+    /** The lowest and highest partition count in the best assignment that the subscriptions allow. */
     best: best.balance,
-    movesToBest: best.moved,
+    /** Null if the group has weights that cannot be read. */
+    movesToBest: isJudged ? best.moved : null,
+    /** Null without weights. The heaviest member's weight now and after `movesToBest`, and the members' mean. */
+    weight:
+      weights && best.load
+        ? {
+            heaviest: maxOf(
+              shares.map(share => weightOfAll(weights, share)),
+              0,
+            ),
+            best: best.load.heaviest,
+            mean: best.load.mean,
+          }
+        : null,
     /**
      * The topics that `evenTopics` would even out, each with the fewest and the most partitions that a member has of
      * it.
@@ -107,10 +164,12 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
     unevenTopics: uneven,
     /** Whether `movesToBest` includes the moves that even out the `unevenTopics`. */
     evensTopics,
-    optimum: best.moved === 0 && sizeOf(assignedTwice) === 0 && stray.length === 0,
+    /** Whether nothing needs to move, going by the numbers of partitions or by the weights, not by the traffic. */
+    optimum: (!isJudged || best.moved === 0) && sizeOf(assignedTwice) === 0 && stray.length === 0,
     /** Null unless there are more members than partitions, so that even the best assignment leaves some idle. */
     surplus: best.balance.min === 0 ? surplusOf(request) : null,
-    unassigned: withOwners(count => count === 0),
+    unassigned,
+    ...whyUnassigned(group, unassigned),
     assignedTwice,
     /** Assigned partitions that do not exist, or belong to a topic that their member does not subscribe to. */
     stray,
@@ -124,6 +183,11 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
     })),
   }
 }
+
+const weightOfAll = (weights: Weights, share: readonly PartitionList[]): number =>
+  share
+    .flatMap(({ topic, partitions }) => partitions.map(id => weightOf(weights, topic, id)))
+    .reduce((a, b) => a + b, 0)
 
 function notesOn({ state, protocol, members }: LiveGroup): string[] {
   if (state !== 'Stable' && members.length > 0)

@@ -61,3 +61,10 @@ test('under kafkajs’ protocol, a leader with this package is predicted to be s
   fakeCluster({ t: 4 }, groupOf({ a: has([0, 1]), b: has([2, 3]) }, 'RoundRobinAssigner'))
   expect((await inspectJson('--reasons')).whatIf!.answer).toMatchObject({ strategy: 'sticky', moved: 0 })
 })
+
+test('topics that the leader does not subscribe to are not taken for new ones', async () => {
+  await stockGroup({ a: all, b: ['orders'] }, 'b')
+  expect((await inspectJson()).group!.notes.slice(1)).toEqual([
+    expect.stringMatching(/^nobody reads audit 0-2 · payments 0-4: /),
+  ])
+})

@@ -2,10 +2,12 @@
 
 import { isStockMember } from '../../assignment/moves/who-counts'
 import { namesOf, partitionsByTopic, subtract } from '../../planner/partition-lists'
-import type { PlanMember } from '../../planner/types'
+import { readCoPartitioning } from '../../planner/sticky/co-partitioning'
+import type { PlanMember, PlanRequest } from '../../planner/types'
 import { canonicalPartitions, stockName } from '../../protocol'
 import { groupBy } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
+import { CommandError } from '../command'
 import { planAsKafkaJS } from '../kafkajs-round-robin'
 import { formatVersion } from '../plan/read-request'
 import { strategies, type ToolStrategy } from '../strategies'
@@ -21,9 +23,15 @@ export function requestOf(group: LiveGroup, { claims, evenTopics, ...given }: As
   const strategy = given.strategy ?? strategyOf(group) ?? 'cooperative-sticky'
   const members = (claims === 'joined' ? joinedMembers : currentMembers)(membersInOrder(group))
   const partitionOrder = strategy === 'kafkajs' ? group.partitionOrder : undefined
+  const { weights } = group
+  if (weights === 'unknown')
+    throw new CommandError(
+      'STICKY_ERR_UNKNOWN_WEIGHTS',
+      'the group has weights that cannot be read, so nothing can be predicted',
+    )
   // A file that needs nothing of the newer format stays readable for older releases.
-  const format = strategy === 'kafkajs' ? formatVersion : 1
-  return { formatVersion: format, strategy, topics: group.specs, members, evenTopics, partitionOrder }
+  const format = strategy === 'kafkajs' || weights ? formatVersion : 1
+  return { formatVersion: format, strategy, topics: group.specs, members, evenTopics, weights, partitionOrder }
 }
 
 /** The strategy that has made the group's assignment. Undefined if the tools have no model of it. */
@@ -35,7 +43,8 @@ export function strategyOf(group: LiveGroup): ToolStrategy | undefined {
 }
 
 /** Brokers do not say who leads. So this finds a member with whose topics kafkajs gives the current assignment. */
-function stockLeaderOf({ members, specs: topics, partitionOrder }: LiveGroup): LiveMember | undefined {
+export function stockLeaderOf({ protocol, members, specs: topics, partitionOrder }: LiveGroup): LiveMember | undefined {
+  if (protocol !== stockName) return undefined
   const planned = members.map(({ memberId, subscription }) => ({ memberId, topics: subscription.topics }))
   const candidates = groupBy(planned.keys(), i => planned[i]!.topics.join())
   const read = members.map(({ subscription, assignment }) =>
@@ -50,9 +59,13 @@ function stockLeaderOf({ members, specs: topics, partitionOrder }: LiveGroup): L
   return members[leader ?? -1]
 }
 
+export const coPartitionedIn = (group: Omit<PlanRequest, 'strategy'>) => [
+  ...new Set(readCoPartitioning(group).values()),
+]
+
 /** The members, with the leader first if its place matters. */
 function membersInOrder(group: LiveGroup): LiveMember[] {
-  const leader = group.protocol === stockName ? stockLeaderOf(group) : undefined
+  const leader = stockLeaderOf(group)
   return leader ? [leader, ...group.members.filter(member => member !== leader)] : group.members
 }
 

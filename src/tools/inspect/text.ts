@@ -1,18 +1,23 @@
 import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
+import { cooperativeName } from '../../protocol'
 import { counted, describePartitions } from '../../report/wording'
 import { maxOf } from '../../support/lists'
 import { printable } from '../../support/printable'
 import { unreadReason } from '../kafkajs-round-robin'
 import type { Deploy } from './deploy'
+import type { Load } from './load'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { Surplus } from './surplus'
 import type { WhatIf } from './what-if'
 
 /** Renders the report for a terminal, with control characters in names escaped. */
-export function renderText({ group, whatIf, deploy }: Report): string {
-  const parts = [group && groupLines(group), whatIf && whatIfLines(whatIf), deploy && deployLines(deploy)].flatMap(
-    lines => (lines ? [...lines, ''] : []),
-  )
+export function renderText({ group, load, whatIf, deploy }: Report): string {
+  const parts = [
+    group && groupLines(group),
+    load && loadLines(load, group!),
+    whatIf && whatIfLines(whatIf),
+    deploy && deployLines(deploy),
+  ].flatMap(lines => (lines ? [...lines, ''] : []))
   return `${parts.map(printable).join('\n').trimEnd()}\n`
 }
 
@@ -34,7 +39,12 @@ function groupLines(group: GroupReport): string[] {
     `Group ${groupId}: ${[state, protocol, counted(members.length, 'member'), size].filter(Boolean).join(', ')}`,
     '',
     ...members.flatMap(member => [member.memberId, ...fields(memberFields(member, verdict !== null), '  '), '']),
-    ...fields({ ...(verdict && verdictFields(verdict, group)), Lag: lagText(lag), Note: notes }),
+    ...fields({
+      ...(verdict && verdictFields(verdict, group)),
+      Lag: lagText(lag),
+      Behind: group.behind.map(behindText),
+      Note: notes,
+    }),
   ]
 }
 
@@ -80,16 +90,32 @@ function togetherText({ topics, coPartitioned }: Verdict['together'][number], pr
   return `${names}; ${why}. A rebalance can separate them: if your application joins them, list them in coPartitioned`
 }
 
+function judgementOf({ best, movesToBest, weight, unevenTopics, evensTopics, optimum, surplus }: Verdict): string {
+  if (movesToBest === null) return 'which cannot be judged: the group has weights that cannot be read'
+  const moves = counted(movesToBest, 'move')
+  if (weight)
+    return movesToBest === 0
+      ? 'which is balanced by the group’s weights'
+      : `which is not balanced by the group’s weights: ${moves} would leave the heaviest member with ${short(weight.best)}`
+  if (!optimum)
+    return `which is not optimal: ${moves} would give ${range(best)}${evensTopics ? ' and even topics' : ''}`
+  if (surplus) return 'which is as even as it can be, but there are more members than partitions'
+  return `which is balanced in ${unevenTopics.length > 0 ? 'the total ' : ''}number of partitions; --load compares their traffic`
+}
+
+const short = (figure: number) => (figure >= 100 ? Math.round(figure) : Number(figure.toPrecision(3)))
+
+const weightText = ({ heaviest, mean }: { heaviest: number; mean: number }) =>
+  `the heaviest member has ${short(heaviest)}, and the mean is ${short(mean)}`
+
+const behindText = ({ topic, partition, records, memberId }: GroupReport['behind'][number]) =>
+  `${topic}-${partition}: ${counted(records, 'record')}${memberId === null ? '' : `, on ${memberId}`}`
+
 function verdictFields(verdict: Verdict, { members, protocol }: GroupReport) {
-  const { balance, best, movesToBest, unevenTopics, evensTopics, optimum, unassigned, assignedTwice, stray } = verdict
-  const noneBetter = verdict.surplus
-    ? 'as even as it can be, but there are more members than partitions'
-    : `optimal: no other assignment ${unevenTopics.length > 0 ? 'has more even totals' : 'is more even'}`
-  const judgement = optimum
-    ? noneBetter
-    : `not optimal: ${counted(movesToBest, 'move')} would give ${range(best)}${evensTopics ? ' and even topics' : ''}`
+  const { balance, unevenTopics, unassigned, assignedTwice, stray, weight } = verdict
   return {
-    Balance: `${range(balance)} per member, which is ${judgement}`,
+    Balance: `${range(balance)} per member, ${judgementOf(verdict)}`,
+    Weights: weight && weightText(weight),
     Idle: surplusText(verdict.surplus),
     Uneven: unevenTopics.map(shares => `topic ${shares.topic}: ${range(shares)} per member`),
     Unassigned: countAndList(unassigned),
@@ -124,9 +150,10 @@ function whatIfLines({ changes, answer, unread, evening, surplus, members }: Wha
   const lines = [
     `What if ${changes.join(', ') || 'the group rebalances as it is'}? With ${strategy}:`,
     ...fields({
-      Moves: `${moves}; the minimum for the best balance is ${minimum}; ${kept - deferred} stay`,
+      Moves: `${moves}; ${answer.load ? `the weights call for ${minimumMoves}` : `the minimum for the best balance is ${minimum}`}; ${kept - deferred} stay`,
       Unread: unread > 0 && `${counted(unread, 'partition')}: ${unreadReason}`,
       Balance: `${range(balance)} per member`,
+      Weights: answer.load ? weightText(answer.load) : null,
       Idle: surplusText(surplus),
       'Hand-over': deferred > 0 && `${deferred} of the moves wait until the next owner is ready`,
       Rejected: rejectedClaims.map(
@@ -147,6 +174,47 @@ function moveText({ before, after, gains, givesUp }: WhatIf['members'][number]):
   const change = `${sizeOf(before)} → ${sizeOf(after)}`.padEnd(9)
   const parts = Object.entries({ 'gives up': givesUp, gets: gains }).filter(([, all]) => sizeOf(all) > 0)
   return `${change}  ${parts.map(([verb, all]) => `${verb} ${describePartitions(all)}`).join('; ') || 'stays as it is'}`
+}
+
+function loadLines(load: Load, { protocol }: GroupReport): string[] {
+  const { seconds, members, advice, limit } = load
+  const width = maxOf(
+    members.map(({ memberId }) => printable(memberId).length),
+    0,
+  )
+  const rows = members.map(({ memberId, perSecond, busiest }) => {
+    const partitions = busiest.map(each => `${each.partition} ${short(each.perSecond)}`).join(', ')
+    return `  ${printable(memberId).padEnd(width)}  ${`${short(perSecond)}`.padStart(7)}${partitions && `  busiest: ${partitions}`}`
+  })
+  const alone = limit && `${limit.partitions.join(' with ')} alone gets ${short(limit.perSecond)} records a second`
+  const remedy = 'spread its keys over more partitions, or make the handler faster'
+  const lines = [
+    `Records a second that arrived in ${seconds} s; the mean is ${short(load.meanPerSecond)}:`,
+    ...rows,
+    '',
+  ]
+  if (load.finding === 'too-few')
+    return [
+      ...lines,
+      `The sample of ${counted(load.records, 'record')} is too small or too unsteady to tell. Raise --seconds, or try at a busier time.`,
+    ]
+  if (!advice)
+    return [
+      ...lines,
+      alone
+        ? `Weights would not help, because ${alone}: ${remedy}.`
+        : 'Weights would gain little: less than a tenth of the heaviest member’s load.',
+    ]
+  const [before, after] = [members[0]!.perSecond, advice.heaviestPerSecond]
+  const gain = `${Math.round(100 * (1 - after / before))}% off the heaviest member, from ${short(before)} to ${short(after)} records a second`
+  return [
+    ...lines,
+    `Weights would take ${gain}, with ${counted(advice.moves, 'move')}.`,
+    ...(alone ? [`That is the limit, because ${alone}. To go lower, ${remedy}.`] : []),
+    `Give ${protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'} this option on all members:`,
+    '',
+    `  ${advice.option}`,
+  ]
 }
 
 function deployLines({ pods, partitions, maxSurge, maxUnavailable, strategy, ...deploy }: Deploy): string[] {

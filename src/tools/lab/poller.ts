@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { GroupConnection } from '../cluster/connection'
 import { readGroup } from '../cluster/live-group'
 import { CommandError } from '../command'
@@ -15,6 +16,8 @@ export interface PollResponse {
   readonly problem: string | null
   /** Milliseconds until the page should poll again. */
   readonly nextInMs: number
+  /** Tells this run of the server from others at its address, which may have shown another group. */
+  readonly runId: string
 }
 
 /**
@@ -25,6 +28,7 @@ const SNAPSHOT_TIMEOUT_MS = 4_000
 
 /** Reads a group on request. Each result is reused for `intervalMs`, so more browser tabs add no broker requests. */
 export class GroupPoller {
+  private readonly runId = randomUUID()
   private connection: GroupConnection | undefined
   private last: Snapshot | undefined
   private current: Promise<PollResponse> | undefined
@@ -41,17 +45,17 @@ export class GroupPoller {
   }
 
   private async read(): Promise<PollResponse> {
-    const { settings, intervalMs: nextInMs } = this
+    const { settings, intervalMs: nextInMs, runId } = this
     const ms = this.connection ? Math.min(SNAPSHOT_TIMEOUT_MS, settings.timeoutMs) : settings.timeoutMs
     try {
       this.connection ??= new GroupConnection(settings)
       const group = await readGroup(this.connection, [], ms)
       this.last = { at: Date.now(), ...reportOn(group) }
-      return { snapshot: this.last, problem: null, nextInMs }
+      return { snapshot: this.last, problem: null, nextInMs, runId }
     } catch (error) {
       this.close()
       if (!this.last || !(error instanceof CommandError)) throw error
-      return { snapshot: this.last, problem: error.message, nextInMs }
+      return { snapshot: this.last, problem: error.message, nextInMs, runId }
     }
   }
 

@@ -14,6 +14,8 @@ export interface FakeMember {
   assigned?: ClaimedPartitions
   /** The partitions that the member claimed in its last JoinGroup. `generation` is the generation of these claims. */
   claimed?: ClaimedPartitions
+  /** Like `claimed`, for partitions that the member no longer held, as after a restart. Needs `says`. */
+  released?: ClaimedPartitions
   generation?: number
   rackId?: string
   /** What the member told the leader, and what the leader answered, in the extensions of this package. */
@@ -36,12 +38,16 @@ export function groupOf(members: Record<string, FakeMember>, protocol = 'coopera
   return { groupId: 'g', protocol, protocolType: 'consumer', state: 'Stable', members: described }
 }
 
-function metadataOf({ topics = [], claimed, generation = -1, rackId = '', says }: FakeMember, protocol: string) {
+function metadataOf(
+  { topics = [], claimed, released, generation = -1, rackId = '', says }: FakeMember,
+  protocol: string,
+) {
   const ownedPartitions = listsOf(claimed)
   if (protocol === 'sticky')
     return wire.encodeSubscription({ topics, rackId, userData: wire.encodeStickyUserData(ownedPartitions, generation) })
   const extension = { ...noHandOver, coPartitioned: [], revoked: [], ...says }
-  const userData = says ? wire.extendUserData(new Uint8Array(4), extension) : null
+  const standard = released ? wire.encodeStickyUserData(listsOf(released), generation) : new Uint8Array(4)
+  const userData = says ? wire.extendUserData(standard, extension) : null
   return wire.encodeSubscription({ topics, rackId, userData, ownedPartitions, generationId: generation })
 }
 

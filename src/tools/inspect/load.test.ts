@@ -1,0 +1,118 @@
+import { expect, test } from '@jest/globals'
+import { sampleParts } from '../cluster/offsets'
+import { fakeCluster, groupOf, inspect, inspectJson, refuse } from '../testing/fake-broker'
+import { run } from '../testing/run'
+import { loadOf } from './load'
+
+type Rates = Record<string, number[]>
+
+/** Three members that have the partitions in turn, and ten seconds of traffic. `inPart` gives a part's records. */
+function sampled(rates: Rates, inPart = (mean: number, _part: number) => mean, more: object = {}, count = 3) {
+  const entries = Object.entries(rates)
+  const members = Array.from({ length: count }, (_, m) => ({
+    memberId: `m${m}`,
+    topics: Object.keys(rates),
+    owned: entries.map(([topic, all]) => ({ topic, partitions: [...all.keys()].filter(id => id % count === m) })),
+    ...more,
+  }))
+  const partsOf = (rate: number) => Array.from({ length: sampleParts }, (_, i) => inPart((10 * rate) / sampleParts, i))
+  const records = new Map(entries.flatMap(([topic, all]) => all.map((rate, id) => [`${topic}-${id}`, partsOf(rate)])))
+  const topics = Object.fromEntries(entries.map(([topic, all]) => [topic, all.length]))
+  return loadOf({ topics, members }, { seconds: 10, records })
+}
+const even = (count: number, rate: number) => Array<number>(count).fill(rate)
+const oneBusy = [50, ...even(11, 5)]
+
+test('one busy partition gets a weight, which leaves it alone on its member', () => {
+  expect(sampled({ orders: oneBusy })).toMatchObject({
+    finding: 'weights',
+    members: [{ memberId: 'm0', perSecond: 65, busiest: [{ partition: 'orders-0', perSecond: 50 }, {}, {}] }, {}, {}],
+    meanPerSecond: 35,
+    advice: { option: 'weights: { orders: { 0: 10 } }', moves: 3, heaviestPerSecond: 50 },
+    limit: { partitions: ['orders-0'], perSecond: 50 },
+  })
+})
+
+test.each<[Rates, string]>([
+  [{ orders: oneBusy, 'audit.v1': even(3, 1) }, "{ 'audit.v1': 0.2, orders: { 0: 10 } }"],
+  [{ orders: [200, ...even(5, 40)], audit: even(12, 4) }, '{ orders: { 0: 50, default: 10 } }'],
+  [{ idle: [30, 0, 0, 30, ...even(50, 0)] }, '{ idle: { 0: 300, 3: 300 } }'],
+  [{ ['__proto__']: oneBusy }, "{ ['__proto__']: { 0: 10 } }"],
+  [{ '007': oneBusy }, "{ '007': { 0: 10 } }"],
+])('the option is JavaScript for the weights of the prediction: %#', (rates, text) => {
+  const { option, weights } = sampled(rates).advice!
+  expect(option).toBe(`weights: ${text}`)
+  expect(JSON.stringify(new Function(`return { ${option} }`)())).toBe(JSON.stringify({ weights }))
+})
+
+test.each<[string, string, Parameters<typeof sampled>]>([
+  ['even traffic', 'little', [{ t: even(12, 50) }]],
+  ['one busy partition on each member', 'little', [{ t: [500, 500, 500, ...even(9, 5)] }]],
+  ['partitions that cannot be shared out evenly', 'little', [{ t: even(4, 500) }]],
+  ['one member', 'little', [{ t: oneBusy }, undefined, {}, 1]],
+  ['a partition with nearly all records', 'one-partition', [{ t: [500, ...even(11, 1)] }]],
+  ['a busy unit', 'one-partition', [{ a: [90, 1, 1], b: [90, 1, 1] }, undefined, { coPartitioned: [['a', 'b']] }]],
+  ['the same without coPartitioned', 'weights', [{ a: [90, 1, 1], b: [90, 1, 1] }]],
+  ['no traffic', 'too-few', [{ t: even(12, 0) }]],
+  ['a few records', 'too-few', [{ t: oneBusy.map(rate => rate / 10) }]],
+  ['one burst', 'too-few', [{ t: [500, 0, 0, 500, 0, 0] }, (mean, part) => (part === 2 ? mean : 0)]],
+])('%s: %s', (_, finding, sample) => {
+  const load = sampled(...sample)
+  expect([load.finding, load.advice !== null]).toEqual([finding, finding === 'weights'])
+})
+
+test('chance does not pass for a busy partition, and does not hide one', () => {
+  let state = 7
+  const random = () => (state = (state * 48271) % 2147483647) / 2147483647
+  function poisson(mean: number) {
+    let count = -1
+    for (let time = 0; time < mean; time += Math.log(1 / random())) count++
+    return count
+  }
+  const options = (rates: number[], members: number) =>
+    new Set(Array.from({ length: 100 }, () => sampled({ t: rates }, poisson, {}, members).advice?.option))
+  expect([...options(even(12, 3), 3), ...options(even(120, 3), 30)]).toEqual([undefined, undefined])
+  for (const option of options(oneBusy, 3)) expect(option).toMatch(/^weights: { t: { 0: [\d.]+(, \d+: [\d.]+)? } }$/)
+})
+
+/** A group whose logs grow by these records with each request for their ends. */
+function growing(records: number[]) {
+  const has = (t: number[]) => ({ topics: ['t'], assigned: { t } })
+  const broker = fakeCluster({ t: 4 }, groupOf({ a: has([0, 1]), b: has([2, 3]) }))
+  const ends = records.map(() => 10_000)
+  broker.listOffsets = async ({ topics }) => ({
+    responses: topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition: p }) => ({ partition: p, offset: `${(ends[p]! += records[p]!)}` })),
+    })),
+  })
+  return broker
+}
+
+test.each([
+  [
+    [300, 100, 100, 100],
+    /a +\d+ {2}busiest: t-0 \d+, t-1 \d+\n.*take 25% off.* 1 move\..*\n\n {2}weights: { t: { 0: 3 } }\n$/s,
+  ],
+  [[300, 1, 1, 1], /Weights would not help, because t-0 alone gets \d+ records a second/],
+  [[100, 100, 100, 100], /Weights would gain little/],
+  [[1, 0, -9, 0], /The sample of 5 records is too small/],
+])('--load watches logs that grow by %j', async (records, output) => {
+  growing(records)
+  expect(await inspect('--load --seconds 1')).toEqual({ status: 0, stdout: expect.stringMatching(output), stderr: '' })
+})
+
+test('gives no advice without all ends, or without members', async () => {
+  growing([]).listOffsets = refuse(6)
+  expect((await inspectJson('--load')).error?.message).toMatch(/topic "t" cannot be read: NOT_LEADER/)
+  fakeCluster({ t: 1 }, groupOf({}))
+  expect((await inspectJson('--load')).error?.message).toContain('no members')
+})
+
+test.each([
+  ['--seconds 5', '--seconds needs --load'],
+  ['--load --seconds 0', 'seconds from 1 to'],
+  ['--load --replay file', '--load cannot be combined with --replay'],
+])('refuses %s', async (flags, message) => {
+  expect(await run(`inspect ${flags}`)).toMatchObject({ status: 2, stderr: expect.stringContaining(message) })
+})
