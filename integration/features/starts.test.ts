@@ -56,3 +56,18 @@ test('a group that is down misses no record of a quiet partition or an added one
   expect(handled).not.toContain('older')
   expect((await commits())[0]!.metadata).toBe('mine')
 })
+
+test('an added partition that has had a commit starts at its end when an operator sets it to "latest"', async () => {
+  const before = await startPod()
+  await send(2, 'committed')
+  await until('its commit', async () => (await commits())[2]!.offset === '2')
+  await send(1, 'later')
+  await until('a later commit', async () => (await commits())[1]!.offset === '3')
+  await before.disconnect()
+  expect((await commits())[1]!.metadata).toBe('kafkajs-sticky-assignor partitions=2 committed=2')
+  await admin.setOffsets({ groupId, topic, partitions: [{ partition: 2, offset: '-1' }] })
+  handled.length = 0
+  await startPod()
+  await until('that its start is committed', async () => (await commits())[2]!.offset === '2')
+  expect(handled).toEqual([])
+})

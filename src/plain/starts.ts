@@ -1,18 +1,23 @@
 import { byName, nameOf } from '../cluster/by-topic'
-import type { Broker, FetchRequest, PartitionResults } from '../cluster/requests'
+import type { Broker, FetchRequest } from '../cluster/requests'
 import type { KafkaJSCluster } from '../kafkajs/internals'
 import { type Step, viewOf } from '../kafkajs/steps'
 import { namesOf } from '../planner/partition-lists'
 import type { Round } from '../report/reporter'
 import { type KafkaJSMetadata, requestMetadata } from './metadata'
 
+/** A Fetch response as kafkajs decodes it. */
+interface KafkaJSFetchResponse {
+  readonly responses: { topicName: string; partitions: { partition: number; messages: unknown[] }[] }[]
+}
+
 /**
  * Decides where a partition without a committed offset starts. With `fromBeginning: false`, kafkajs starts it at the
  * log's end after every join, and skips what was produced meanwhile. Here, a member that keeps the partition goes on
  * where it was, and a partition that was added to its topic starts at its first record.
  *
- * Both would repeat records for a service that never commits, and a plain assigner cannot see `autoCommit`. So a member
- * that has had records and has seen no commit starts as kafkajs does.
+ * Both would repeat records for a service that never commits, and a plain assigner cannot see `autoCommit`. So until a
+ * member has seen a commit, a partition starts as with kafkajs if this member or another may have had its records.
  */
 export class Starts {
   /** The next offset of each partition that this member reads without a commit. */
@@ -21,7 +26,8 @@ export class Starts {
   private readonly committed = new Set<string>()
   /** The size of each topic after the last round, for as long as the member has seen no commit. */
   private readonly lastSizes = new Map<string, number>()
-  private hasRecords = false
+  /** The partitions from which kafkajs has fetched records, for as long as the member has seen no commit. */
+  private readonly fetched = new Set<string>()
   private hasSeenCommit = false
 
   constructor(private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'added'>) {}
@@ -39,8 +45,7 @@ export class Starts {
     // Another member may have read what existed after the last round, and no commit would show that.
     if (!this.hasSeenCommit) for (const [topic, size] of this.lastSizes) added.age(topic, size)
     // kafkajs' own metadata can be minutes old. If the request fails, the next round repeats it.
-    const isIdle = !this.hasSeenCommit && !this.hasRecords
-    const due = topics.filter(topic => isIdle || added.oldSize(topic) === undefined)
+    const due = topics.filter(topic => !this.hasSeenCommit || added.oldSize(topic) === undefined)
     if (due.length > 0) this.readSizes(due, coordinator).catch(() => {})
   }
 
@@ -53,10 +58,6 @@ export class Starts {
 
   readonly fetchTopicsOffset: Step<KafkaJSCluster['fetchTopicsOffset']> = async (lookUp, queries) => {
     this.metadata.catchUp()
-    if (this.hasRecords && !this.hasSeenCommit) {
-      this.positions.clear()
-      return lookUp(queries)
-    }
     const fromEnd = queries.filter(({ fromBeginning }) => !fromBeginning)
     const added = fromEnd
       .map(({ topic, partitions }) => ({
@@ -70,7 +71,7 @@ export class Starts {
     for (const { topic, partitions } of found)
       for (const entry of startsAtEnd.has(topic) ? partitions : []) {
         const name = nameOf(topic, entry.partition)
-        if (this.committed.has(name)) continue
+        if (this.committed.has(name) || (!this.hasSeenCommit && this.fetched.has(name))) continue
         const start = this.positions.get(name) ?? beginnings.get(name)?.offset ?? entry.offset
         // The log is shorter than the position if it was truncated, or its topic was recreated.
         if (BigInt(start) < BigInt(entry.offset)) entry.offset = start
@@ -92,14 +93,16 @@ export class Starts {
         if (this.positions.has(name)) this.positions.set(name, String(fetchOffset))
       }
     const response = broker.fetch(request)
-    if (!this.hasRecords) response.then(this.noteRecords, () => {})
+    if (!this.hasSeenCommit) response.then(this.noteRecords, () => {})
     return response
   }
 
-  /** kafkajs decodes the response itself, so it has `messages`. */
   private readonly noteRecords = (response: unknown): void => {
-    const { responses } = response as PartitionResults<{ messages: unknown[] }>
-    this.hasRecords ||= responses.some(({ partitions }) => partitions.some(({ messages }) => messages.length > 0))
+    for (const { topicName, partitions } of this.hasSeenCommit ? [] : (response as KafkaJSFetchResponse).responses)
+      for (const { partition, messages } of partitions) {
+        const name = nameOf(topicName, partition)
+        if (messages.length > 0 && this.positions.delete(name)) this.fetched.add(name)
+      }
   }
 
   /** Returns the same promise, so that kafkajs gets the response no later. */

@@ -21,6 +21,7 @@ export interface SubscriptionExtension {
   readonly waiting: boolean
   readonly leaving: boolean
   readonly warmsUp: boolean
+  readonly hasSought?: boolean | undefined
   readonly incoming: readonly PartitionList[]
   readonly warming: readonly PartitionList[]
   readonly coPartitioned: readonly (readonly string[])[]
@@ -80,8 +81,8 @@ export function extendUserData(
 ): Uint8Array {
   const writer = new Writer()
   writer.int16(extensionVersion)
-  const { waiting, leaving, warmsUp, handled } = extension
-  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, handled !== undefined))
+  const { waiting, leaving, warmsUp, handled, hasSought = false } = extension
+  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, handled !== undefined, hasSought))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
   writer.topicPartitions(canonicalPartitions(extension.warming))
@@ -118,6 +119,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     waiting: (flags & 1) !== 0,
     leaving: (flags & 2) !== 0,
     warmsUp: (flags & 4) !== 0,
+    ...(flags & 64 && { hasSought: true }),
     version: reader.nullableString('extension.applicationVersion'),
     incoming: reader.topicPartitions('extension.incoming'),
     warming: reader.topicPartitions('extension.warming'),

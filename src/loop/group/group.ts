@@ -19,7 +19,9 @@ export function createGroup(
   const assignment = createAssignment({ cluster, coordinator, partitions, reporter, readable })
   const assignedCalls = new AssignedCalls()
   const callbacks = new Callbacks(reporter, assignedCalls)
-  return { ...assignment, cluster, coordinator, partitions, callbacks, assignedCalls, inBackground } as const
+  /** For each partition that was given up since the last round, the last record that a handler got, and when. */
+  const givenUp = new Map<string, { readonly last: bigint; readonly generation: number }>()
+  return { ...assignment, cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, inBackground } as const
 }
 
 export type Group = ReturnType<typeof createGroup>

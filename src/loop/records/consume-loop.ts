@@ -12,6 +12,7 @@ import { Workers } from './handling/workers'
 import { makeLastCommits } from './last-commits'
 import { PartitionState } from './partition-state'
 import { OffsetLookups } from './positions/offset-lookups'
+import { OwnTransactions } from './positions/own-transactions'
 import { PositionValidation } from './positions/position-validation'
 import { Rewinds } from './positions/rewinds'
 import { Seeks } from './positions/seeks'
@@ -59,7 +60,8 @@ export class ConsumeLoop implements PartitionConsumer {
     this.seeks = new Seeks(this.run, this.commits, this.starts, group.assignedCalls, group.callbacks)
     this.rewinds = new Rewinds(this.run, this.commits, this.seeks)
     const validation = new PositionValidation(this.run, this.commits, this.retries)
-    this.lookups = new OffsetLookups(this.run, this.retries, this.starts, this.rewinds, validation)
+    const ownTransactions = new OwnTransactions(group.givenUp)
+    this.lookups = new OffsetLookups(this.run, this.retries, this.starts, this.rewinds, validation, ownTransactions)
     this.fetcher = new Fetcher(this.run, this.retries)
     this.hangs = new Hangs(this.run, group.assignedCalls)
     this.obstacles = new Obstacles(this.run, this.retries, this.commits.limits)
@@ -126,7 +128,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.run.partitions.set(partition.name, state)
       this.starts.assigned(state)
     }
-    this.lookups.ownTransactions.roundEnded(this.run.partitions)
+    this.lookups.ownTransactions.roundEnded(this.run.partitions, this.run.membership.lastRound!)
     this.commits.roundEnded()
     this.seeks.roundEnded(partitions)
     this.retries.forgiveAll()

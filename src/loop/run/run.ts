@@ -132,7 +132,11 @@ export class Run {
     }
     // `commitOffsets()` does nothing until the consumer has joined its group for the first time, as in stock kafkajs.
     runner.commitOffsets = async offsets => void (this.membership.lastRound && (await loop.commits.commit(offsets)))
-    consumerGroup.seek = ({ topic, partition, offset }) => loop.seeks.request(nameOf(topic, partition), BigInt(offset))
+    consumerGroup.seek = ({ topic, partition, offset }) => {
+      const name = nameOf(topic, partition)
+      loop.seeks.request(name, BigInt(offset))
+      if (!records.partitions.has(name)) this.member.handOver.seekIsPending()
+    }
     // Even `pause()` can make partitions fetchable: if a whole topic is paused, and the application then pauses one of
     // its partitions, kafkajs resumes the others. So both calls wake the consume loop.
     for (const name of ['pause', 'resume'] as const) {

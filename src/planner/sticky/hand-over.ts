@@ -103,7 +103,7 @@ function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims)
 }
 
 /** The properties of a member that decide whether it gets a successor, or becomes one. */
-interface Peer extends Pick<PlanMember, 'version' | 'waiting' | 'leaving'> {
+interface Peer extends Pick<PlanMember, 'version' | 'waiting' | 'leaving' | 'hasSought'> {
   readonly index: number
   readonly topics: ReadonlySet<number>
   /** Members of one kind have the same subscription and, if racks matter, the same rack. They are interchangeable. */
@@ -197,6 +197,10 @@ function planSuccession({ group, claims, racks, weights }: Input, owner: Int32Ar
   const planned = new Set(all.filter(peer => !peer.leaving))
   for (const peer of waiting) planned.delete(peer)
   for (const p of leftOver(successorOf, [...planned], topicOf)) owner[p] = nobody
+  const seekers = [...planned].filter(peer => peer.hasSought)
+  for (const old of leaving.filter(peer => owners.has(peer)))
+    for (const p of old.share)
+      if (seekers.some(next => differInVersion(next, old) && next.topics.has(topicOf[p]!))) owner[p] = nobody
   // Every partition without an owner needs a planned subscriber. If a topic has none, add its waiting subscribers to
   // `planned`. Failing that, add its leaving subscribers, preferably those that have no successor yet.
   const stillOwning = leaving.filter(peer => owners.has(peer))
@@ -240,10 +244,10 @@ function readPeers({ members, classes }: NumberedGroup, racks: Racks | undefined
   classes.forEach((each, c) => {
     const topics = new Set(each.topics)
     for (const index of each.members) {
-      const { version, waiting, leaving } = members[index]!
+      const { version, waiting, leaving, hasSought } = members[index]!
       const waitingSince = members[index]!.waitingSince ?? Number.MAX_SAFE_INTEGER
       const kind = `${c} ${racks?.rackOf[index] ?? ''}`
-      all[index] = { index, version, waiting, leaving, waitingSince, topics, kind, share: [] }
+      all[index] = { index, version, waiting, leaving, hasSought, waitingSince, topics, kind, share: [] }
     }
   })
   const unowned: number[] = []

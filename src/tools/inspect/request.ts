@@ -98,7 +98,7 @@ function currentMembers(members: readonly LiveMember[]): PlanMember[] {
  * JoinGroup, updated with the assignment that it got from the leader.
  */
 function handOverFields({ claims, assignment: { extension } }: LiveMember): Partial<PlanMember> {
-  const { version, leaving, waitingSince, warmsUp } = claims
+  const { version, leaving, waitingSince, warmsUp, hasSought } = claims
   if (leaving === undefined) return {}
   const incoming = canonicalPartitions(
     extension?.incoming.map(({ topic, partitions }) => ({ topic, partitions })) ?? [],
@@ -106,7 +106,7 @@ function handOverFields({ claims, assignment: { extension } }: LiveMember): Part
   const ready = subtract(claims.incoming ?? [], claims.warming ?? [])
   const waiting = claims.waiting && (extension?.waiting || incoming.length > 0)
   const warming = warmsUp ? subtract(incoming, ready) : []
-  return { version, waiting, leaving, waitingSince, warmsUp, incoming, warming }
+  return { version, waiting, leaving, waitingSince, warmsUp, incoming, warming, ...(hasSought && { hasSought }) }
 }
 
 /** The members in the group's last rebalance, with the bytes that they sent in JoinGroup. */

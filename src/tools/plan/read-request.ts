@@ -57,6 +57,7 @@ const subscriptionFields = {
   waiting: flag,
   leaving: flag,
   waitingSince: json.optional(json.integer('an integer or null')),
+  hasSought: flag,
   warmsUp: flag,
   incoming: claims,
   warming: claims,

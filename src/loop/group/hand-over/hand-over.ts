@@ -47,6 +47,7 @@ export class HandOver {
   private isNew: boolean
   /** Whether the last plan has told this member to wait. */
   private isWaiting = false
+  private hasSought = false
   /** The generation in which this member began to wait, for an old member or for a successor. */
   private waitingSince: number | null = null
   private waitTimer: NodeJS.Timeout | undefined
@@ -82,6 +83,7 @@ export class HandOver {
       waiting: this.isNew && this.group.coordinator.instanceId === null,
       leaving: this.departure !== undefined,
       waitingSince: this.waitingSince,
+      ...(this.hasSought && { hasSought: true }),
       warmsUp: options.onWarmUp !== undefined,
       ...this.warmUps.lists,
     }
@@ -101,6 +103,18 @@ export class HandOver {
   /** Called if the member turns out to be the restart of a crashed process, and so is not new. */
   crashed(): void {
     this.isNew = false
+  }
+
+  /**
+   * Called if the service seeks in a partition that this member does not have. By the time of a hand-over that offset
+   * would be outdated, so the member takes its share at once, as with stock kafkajs.
+   */
+  seekIsPending(): void {
+    if (!this.isNew || this.warmUps.isExpecting) return
+    this.isNew = false
+    this.hasSought = true
+    timers.clearTimeout(this.waitTimer)
+    if (this.isWaiting) this.membership.rejoin('the service has called seek(), so this member does not wait')
   }
 
   /** Called at each heartbeat. */
@@ -133,7 +147,7 @@ export class HandOver {
     this.isNew &&= isToldToWait || this.warmUps.isExpecting
     if (!this.departure) this.waitingSince = this.isNew ? (this.waitingSince ?? generation) : null
     const askForShare = () => membership.rejoin('this member has waited for takeOverTimeoutMs')
-    // `waitTimer` fired during this round, after the JoinGroup had said that this member is willing to wait.
+    // The wait has ended during this round, after the JoinGroup had said that this member is willing to wait.
     if (isToldToWait && !this.isNew) askForShare()
     const timedOut = () => {
       this.isNew = false

@@ -4,8 +4,9 @@ import type { RunState } from '../state'
 import type { CommitQueue } from './commit-queue'
 
 /**
- * Makes `autoCommitThreshold` and `autoCommitInterval` hold while commits fail or are overdue. They then limit the
- * handled records that the coordinator has yet to accept, because the partition's next owner would repeat those.
+ * Makes `autoCommitThreshold` and `autoCommitInterval` limit the handled records that the coordinator has yet to accept,
+ * because the partition's next owner would repeat those. The threshold holds whenever a commit is pending, as a silent
+ * coordinator looks like a quick one at first. The interval holds once a commit has failed or is overdue.
  */
 export class CommitLimits {
   /** For each partition, at most how many of its resolved offsets are not accepted yet. Only with a threshold. */
@@ -41,11 +42,16 @@ export class CommitLimits {
 
   get areReached(): boolean {
     const { queue } = this
-    if (!queue.isStalled || queue.isEmpty) return false
-    const { autoCommit, autoCommitInterval: interval, autoCommitThreshold: threshold } = this.run.service
+    if (queue.isEmpty) return false
+    const { autoCommit, autoCommitInterval: interval } = this.run.service
     if (!autoCommit) return false
-    if (interval != null && now() - queue.acceptedAt >= interval) return true
+    return (queue.isStalled && interval != null && now() - queue.acceptedAt >= interval) || this.isAtThreshold
+  }
+
+  get isAtThreshold(): boolean {
+    const { autoCommitThreshold: threshold } = this.run.service
     if (threshold == null || !(this.total >= threshold)) return false
+    // A commit or a transaction may have covered some of the offsets since they were counted.
     for (const state of this.counts.keys()) this.recount(state)
     return this.total >= threshold
   }

@@ -13,13 +13,8 @@ import { type CommittedOffset, noOffset } from './committed-offset'
 export class Commits {
   readonly limits: CommitLimits
   private readonly queue: CommitQueue
-  /**
-   * The partitions whose position has changed since their last commit was queued. An auto commit checks only these.
-   * Each value is the number of offsets that the partition contributes to `resolvedCount`.
-   */
-  private readonly dirty = new Map<PartitionState, number>()
-  /** How many resolved but uncommitted offsets count towards `autoCommitThreshold`; 0 without that option. */
-  private resolvedCount = 0
+  /** The partitions whose position has changed since their last commit was queued. An auto commit checks only these. */
+  private readonly dirty = new Set<PartitionState>()
   /** Every partition whose position may differ from its committed offset. `uncommitted()` removes those that do not. */
   private readonly maybeUncommitted = new Set<PartitionState>()
   private lastCommitAt = now()
@@ -39,18 +34,9 @@ export class Commits {
     // A handler may return after its partition was lost. `drop()` has been called by then, and is not called again.
     if (state.partition.phase === 'gone') return
     this.limits.recount(state)
-    const isCounted = this.run.service.autoCommitThreshold != null && state.cursor.hasValidPosition
-    const count = isCounted ? Number(state.cursor.knownPosition - this.sentOffset(state)) : 0
-    const before = this.dirty.get(state)
-    if (count === before) return
-    this.resolvedCount += count - (before ?? 0)
-    this.dirty.set(state, count)
+    if (this.dirty.has(state)) return
+    this.dirty.add(state)
     this.maybeUncommitted.add(state)
-  }
-
-  private markClean(state: PartitionState): void {
-    this.resolvedCount -= this.dirty.get(state) ?? 0
-    this.dirty.delete(state)
   }
 
   get failure(): CommitFailure | undefined {
@@ -125,17 +111,19 @@ export class Commits {
   interrupted(state: PartitionState, from: bigint): void {
     const committed = this.refreshed(state)
     committed.interrupted(from)
-    if (committed.isInDoubt && committed.isSentInTransaction(state.cursor.knownPosition)) this.markClean(state)
+    if (committed.isInDoubt && committed.isSentInTransaction(state.cursor.knownPosition)) this.dirty.delete(state)
   }
 
   /** Whether `autoCommitInterval` or `autoCommitThreshold` is reached. */
   isDueAfterRecount(): boolean {
     const { autoCommitInterval: interval, autoCommitThreshold: threshold } = this.run.service
     if (interval != null && now() - this.lastCommitAt >= interval) return true
-    if (threshold == null || !(this.resolvedCount >= threshold)) return false
-    // A transaction or a manual commit may have covered some of the offsets since they were counted.
-    for (const state of this.dirty.keys()) this.markDirty(state)
-    return this.resolvedCount >= threshold
+    if (!this.limits.isAtThreshold) return false
+    // The offsets that a pending commit covers need no further one.
+    let unsent = 0n
+    for (const state of this.dirty)
+      if (state.cursor.hasValidPosition) unsent += state.cursor.knownPosition - this.sentOffset(state)
+    return unsent >= threshold!
   }
 
   /**
@@ -168,9 +156,9 @@ export class Commits {
 
   private commitResolved(isIncluded: (state: PartitionState) => boolean, isUrgent = false): void {
     if (!this.run.service.autoCommit) return
-    for (const state of this.dirty.keys()) {
+    for (const state of this.dirty) {
       if (!isIncluded(state)) continue
-      this.markClean(state)
+      this.dirty.delete(state)
       const { position } = state.cursor
       if (position !== this.sentOffset(state) && position !== null) this.addAutoCommit(state, position)
     }
@@ -211,7 +199,7 @@ export class Commits {
 
   /** Called when the member has given up or lost the partition. */
   drop(state: PartitionState): void {
-    this.markClean(state)
+    this.dirty.delete(state)
     this.maybeUncommitted.delete(state)
     this.limits.recount(state)
     this.queue.drop(state.name)
@@ -229,7 +217,7 @@ export class Commits {
       const isCommitted = isAtCommit && !(state.committed.isOverruled && state.hasUncommitted)
       if (partition.phase !== 'gone' && cursor.hasValidPosition && !isCommitted) states.push(state)
       else if (!this.queue.latest(state.name)) {
-        this.markClean(state)
+        this.dirty.delete(state)
         this.maybeUncommitted.delete(state)
       }
     }
@@ -270,7 +258,7 @@ export class Commits {
     if (turn) turn.pendingCommits++
     // An earlier `sendOffsets()` is noted first, so that it is not taken for newer than this commit.
     if (state) this.refreshed(state).commitQueued(offset)
-    if (state && !state.cursor.isPast(offset)) this.markClean(state)
+    if (state && !state.cursor.isPast(offset)) this.dirty.delete(state)
     if (state) this.maybeUncommitted.add(state)
     const error = await new Promise(resolve => this.queue.add({ topic, name, entry: { ...entry }, state }, resolve))
     if (turn) {

@@ -41,6 +41,8 @@ export class HandlerTurn implements Turn {
    */
   private wasToldToReturn = false
   private hasResolved = false
+  /** True once the handler has resolved an offset below an earlier one, as under `Promise.all()`. */
+  private isOutOfOrder = false
   private revokedAt: number | undefined
   private yieldedAt = this.progressAt
   /** True if the event loop has run since `yieldedAt`, because the handler awaits I/O. It then needs no yield. */
@@ -150,6 +152,7 @@ export class HandlerTurn implements Turn {
     // A service may call `resolveOffset()` long after its handler has returned. The call is ignored if the member no
     // longer holds the partition, or if the position is unknown because the target of a seek is being looked up.
     if (state.partition.phase === 'gone' || !state.cursor.hasValidPosition) return
+    this.isOutOfOrder ||= this.hasResolved && state.cursor.isPast(position)
     this.hasResolved = true
     run.handledAt = this.progressAt = now()
     this.commits.resolve(state, position)
@@ -216,8 +219,8 @@ export class HandlerTurn implements Turn {
    *   too.
    * - If the consumer is stopping: `graceMs` after the stop, but only if the group has rebalanced. Otherwise the
    *   handler may finish, as in kafkajs.
-   * - If the partition is being revoked and the handler has resolved no offset: only in an eager rebalance, where the
-   *   whole group waits, and then after `graceMs`. An interruption would waste all the handler's work.
+   * - If the partition is being revoked and the handler has resolved no offset, or some out of order: only in an
+   *   eager rebalance, where the whole group waits, and then after `graceMs`. An interruption would waste its work.
    * - If the partition is being revoked and the handler has resolved offsets: after `graceMs`, which is the time to
    *   commit them. If they are committed already, or `autoCommit` is on, at once.
    */
@@ -228,7 +231,7 @@ export class HandlerTurn implements Turn {
     const hasRebalanced = membership.syncedAt > stoppedAt || partition.phase === 'draining'
     if (hasRebalanced && this.progressAt - stoppedAt >= graceMs) return true
     if (partition.phase !== 'draining') return partition.phase === 'gone'
-    if (!this.hasResolved) return now() - membership.revokedAllAt >= graceMs
+    if (!this.hasResolved || this.isOutOfOrder) return now() - membership.revokedAllAt >= graceMs
     if (this.run.service.autoCommit) return true
     this.revokedAt ??= now()
     return cursor.position === this.commits.committedOffset(this.state) || now() - this.revokedAt >= graceMs

@@ -13,6 +13,8 @@ export interface LogBounds {
    * True if the leader is known to have a later epoch than `KnownLog.epoch`, which proves that there was an election.
    */
   readonly hasLaterEpoch?: boolean
+  /** True if the log is known to be that of another topic with the same name. */
+  readonly isRecreated?: boolean
 }
 
 /**
@@ -21,7 +23,8 @@ export interface LogBounds {
  * `PositionValidation` makes the check that this class asks for.
  *
  * If the same broker leads again, and its log has grown back to exactly the position, only the next record shows the
- * truncation. A topic that is recreated within a second goes unnoticed, as in kafkajs.
+ * truncation. A topic that is recreated with the same leader and epoch goes unnoticed if its log reaches the position,
+ * as in kafkajs.
  */
 export class KnownLog {
   #needsCheck = false
@@ -30,6 +33,9 @@ export class KnownLog {
   private fetchedTo = -1n
   private newestEpoch = -1
   private leader: number | undefined
+  private leaderEpoch = -1
+  /** The leader with the highest epoch that the metadata have named. */
+  private newestLeader = { nodeId: -1, epoch: -1 }
   private wasFetched = false
   private epochErrors = 0
 
@@ -51,9 +57,23 @@ export class KnownLog {
     return nodeId !== undefined && this.leader !== undefined && nodeId !== this.leader
   }
 
-  noteLeader(nodeId: number | undefined): void {
-    this.#needsCheck ||= this.isNewLeader(nodeId)
-    this.leader = nodeId ?? this.leader
+  /** @param epoch the leader's epoch in the metadata; -1 if they have none */
+  noteLeader(nodeId: number | undefined, epoch = -1): void {
+    if (nodeId === undefined) return
+    this.#needsCheck ||= this.isNewLeader(nodeId) || (epoch >= 0 && epoch < this.leaderEpoch)
+    this.leader = nodeId
+    this.leaderEpoch = epoch
+    if (epoch > this.newestLeader.epoch) this.newestLeader = { nodeId, epoch }
+  }
+
+  /**
+   * The leader's epoch in the metadata, if it is too low for this log, as each election raises the epoch. Then the
+   * metadata are stale, or the topic was recreated. Null otherwise.
+   */
+  get outdatedEpoch(): number | null {
+    const { leader, leaderEpoch, newestLeader } = this
+    const lowest = Math.max(this.epoch, newestLeader.epoch + (leader === newestLeader.nodeId ? 0 : 1))
+    return leaderEpoch >= 0 && leaderEpoch < lowest ? leaderEpoch : null
   }
 
   /**
@@ -80,14 +100,18 @@ export class KnownLog {
   }
 
   /** Called when the leader has reported the log's bounds. */
-  checked(): void {
+  checked(isRecreated = false): void {
     this.#needsCheck = false
     this.epochErrors = 0
+    if (!isRecreated) return
+    this.#epoch = this.newestEpoch = -1
+    this.fetchedTo = -1n
+    this.newestLeader = { nodeId: this.leader!, epoch: this.leaderEpoch }
   }
 
   /** Whether `offset` is beyond the log's end, or follows fetched records that the log has lost since. */
-  isCutOff(offset: bigint, { highWatermark, epochEnd }: LogBounds): boolean {
-    return offset > highWatermark || this.hasLost(offset, epochEnd)
+  isCutOff(offset: bigint, { highWatermark, epochEnd, isRecreated }: LogBounds): boolean {
+    return isRecreated || offset > highWatermark || this.hasLost(offset, epochEnd)
   }
 
   /** Whether the log has lost fetched records before `offset`. */
@@ -100,7 +124,8 @@ export class KnownLog {
     const { start, end, highWatermark, epochEnd, hasLaterEpoch } = log
     // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
     // end would also skip the records that still exist.
-    if (position < start) return start
+    // Every record of a recreated topic is unread too.
+    if (position < start || log.isRecreated) return start
     if (!this.isCutOff(position, log)) return position
     // Unless an election explains a shorter log, it may be that of a recreated topic, in which every record is new.
     if (position > highWatermark && fromBeginning && !hasLaterEpoch) return start

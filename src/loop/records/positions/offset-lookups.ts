@@ -13,7 +13,7 @@ import type { Lookup, LookupTarget } from './cursor'
 import { GroupCommits } from './group-commits'
 import { known } from './known-log'
 import { lookupOverdueMs, offsetOf } from './offset-responses'
-import { OwnTransactions } from './own-transactions'
+import type { OwnTransactions } from './own-transactions'
 import type { PositionValidation } from './position-validation'
 import type { Rewinds } from './rewinds'
 import type { Starts } from './starts'
@@ -34,7 +34,6 @@ type Purpose = 'start' | 'early' | 'own-start' | 'rewind'
  * the partitions' leaders. Each result goes to the class that needs it: `Starts`, `Rewinds` or `PositionValidation`.
  */
 export class OffsetLookups {
-  readonly ownTransactions = new OwnTransactions()
   readonly groupCommits: GroupCommits
 
   constructor(
@@ -43,6 +42,7 @@ export class OffsetLookups {
     private readonly starts: Starts,
     private readonly rewinds: Rewinds,
     private readonly validation: PositionValidation,
+    readonly ownTransactions: OwnTransactions,
   ) {
     this.groupCommits = new GroupCommits(run)
   }
@@ -57,7 +57,7 @@ export class OffsetLookups {
       const leader = cluster.leaderOf(state.topic, state.partition.id)?.nodeId
       // The back-off was caused by the former leader's errors, so a request to the new leader need not wait for it.
       if (state.log.isNewLeader(leader)) state.backoff.end()
-      state.log.noteLeader(leader)
+      state.log.noteLeader(leader, cluster.partitions(state.topic)[state.partition.id]?.leaderEpoch)
       if (state.log.needsCheck) state.cursor.logMayHaveChanged()
     }
     const due = changed.filter(state => state.cursor.lookup && this.mayLookUpOrWake(state))
@@ -163,9 +163,11 @@ export class OffsetLookups {
     const listed = { logStarts, logEnds, highWatermarks, tookMs: now() - startedAt }
     const epochEnds = await validation.fetchEpochEnds(leader, states, listed)
     const nextEpochEnds = await validation.fetchNextEpochEnds(leader, states, listed, epochEnds)
+    const recreated = await validation.findRecreated(leader, states, listed)
     return (state: PartitionState) => {
       if (state.cursor.lookup === 'end') this.starts.logEndFound(state, known(offsetOf(logEnds, state)))
-      else if (state.cursor.awaitsValidation) validation.validate(state, { ...listed, epochEnds, nextEpochEnds })
+      else if (state.cursor.awaitsValidation)
+        validation.validate(state, { ...listed, epochEnds, nextEpochEnds, recreated })
       else this.starts.resetAnswered(state, end => offsetOf(end === 'earliest' ? logStarts : logEnds, state))
     }
   }

@@ -1,4 +1,6 @@
+import type { Round } from '../../../report/reporter'
 import { now } from '../../../support/timing'
+import type { Group } from '../../group/group'
 import type { PartitionState } from '../partition-state'
 import { markerMs } from './rewinds'
 
@@ -9,22 +11,29 @@ import { markerMs } from './rewinds'
  * consumer sees neither `commit()` nor `abort()`, so such a transaction gets only `markerMs`, as in a rewind.
  */
 export class OwnTransactions {
-  /** For each partition that was given up since the last round, the last record that a handler got. */
-  private readonly givenUp = new Map<string, bigint>()
-  /** The same records, for the partitions that the following round has given back. */
+  /** The last record that a handler got, for the partitions that have come straight back. */
   private readonly regained = new WeakMap<PartitionState, bigint>()
+  private isFirstRound = true
+
+  /** @param givenUp outlasts the run, because a transaction may stay open across `stop()` or a CRASH */
+  constructor(private readonly givenUp: Group['givenUp']) {}
 
   drop(state: PartitionState): void {
     const last = state.committed.lastDelivered ?? this.regained.get(state)
-    if (last !== undefined) this.givenUp.set(state.name, last)
+    if (last !== undefined) this.givenUp.set(state.name, { last, generation: state.partition.generation })
   }
 
-  roundEnded(states: ReadonlyMap<string, PartitionState>): void {
-    for (const [name, last] of this.givenUp) {
+  roundEnded(states: ReadonlyMap<string, PartitionState>, round: Pick<Round, 'generation' | 'plan'>): void {
+    // Between two runs, any further round may have given the partition to another member. But a group whose only member
+    // leaves has a generation without members.
+    const rounds = round.plan?.members === 1 ? 2 : 1
+    for (const [name, { last, generation }] of this.givenUp) {
       const state = states.get(name)
-      if (state) this.regained.set(state, last)
+      const isNext = generation <= round.generation && round.generation <= generation + rounds
+      if (state && (isNext || !this.isFirstRound)) this.regained.set(state, last)
     }
     this.givenUp.clear()
+    this.isFirstRound = false
   }
 
   /** Whether a transaction that is still pending may be the service's own open one. */

@@ -6,7 +6,7 @@ import type { Commits } from '../commits/commits'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
-import { known, type LogBounds } from './known-log'
+import { type KnownLog, known, type LogBounds } from './known-log'
 import { lookupOverdueMs, type OffsetResults, offsetOf } from './offset-responses'
 
 /**
@@ -31,6 +31,7 @@ interface ListedOffsets {
 interface LeaderResponses extends ListedOffsets {
   readonly epochEnds: OffsetResults
   readonly nextEpochEnds: OffsetResults
+  readonly recreated: ReadonlySet<PartitionState>
 }
 
 /**
@@ -38,7 +39,7 @@ interface LeaderResponses extends ListedOffsets {
  * been truncated in an unclean leader election, shortened by retention, or replaced by that of a recreated topic.
  *
  * A validation is due after OFFSET_OUT_OF_RANGE, or when `KnownLog` suspects a change. `OffsetLookups` then sends
- * ListOffsets, and calls `fetchEpochEnds()`, `fetchNextEpochEnds()` and `validate()`, in that order.
+ * ListOffsets, and calls `fetchEpochEnds()`, `fetchNextEpochEnds()`, `findRecreated()` and `validate()`, in that order.
  */
 export class PositionValidation {
   private epochEndsMs = epochEndsMs.usual
@@ -71,7 +72,41 @@ export class PositionValidation {
       this.run.service.fromBeginning(topic) &&
       position !== null &&
       log.hasLost(position, BigInt(epochEnds.get(name)?.offset ?? -1))
-    return this.requestEpochEnds(leader, states.filter(mayBeRecreated), listed.tookMs, 1)
+    return this.requestEpochEnds(leader, states.filter(mayBeRecreated), listed.tookMs, log => log.epoch + 1)
+  }
+
+  /**
+   * Finds the partitions whose topic was recreated, however long its log is by now. The leader itself must confirm an
+   * epoch that is too low for the old log, and so must the coordinator, as a leader that is cut off may not know that
+   * it was replaced.
+   *
+   * An epoch below that of the last record is proof then. If only the leader has changed without a new epoch, the
+   * group's offset must be gone too, because other implementations of the broker may move a leader in that way.
+   */
+  async findRecreated(leader: Address, states: readonly PartitionState[], { tookMs }: ListedOffsets) {
+    const { coordinator } = this.run
+    const suspects = states.filter(({ cursor, log }) => cursor.awaitsValidation && log.outdatedEpoch !== null)
+    const epochs = new Map(suspects.map(({ log }) => [log, log.outdatedEpoch!]))
+    const ends = await this.requestEpochEnds(leader, suspects, tookMs, log => epochs.get(log)! + 1)
+    const confirmed = suspects.filter(({ name }) => ends.get(name)?.offset === '-1' && !ends.get(name)!.errorCode)
+    if (confirmed.length === 0) return new Set<PartitionState>()
+    const topics = byTopic(confirmed, ({ partition }) => ({ partition: partition.id }))
+    const [{ topicMetadata }, offsets] = await Promise.all([
+      coordinator.send(broker => broker.metadata(topics.map(({ topic }) => topic))),
+      coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics })).then(byName),
+    ])
+    const leaderships = byName({
+      responses: topicMetadata.map(({ topic, partitionMetadata }) => ({
+        topic,
+        partitions: partitionMetadata.map(each => ({ ...each, partition: each.partitionId })),
+      })),
+    })
+    const isRecreated = ({ name, log, committed }: PartitionState) => {
+      const [epoch, current, offset] = [epochs.get(log)!, leaderships.get(name), offsets.get(name)]
+      if (current?.leader !== leader.nodeId || current.leaderEpoch !== epoch) return false
+      return epoch < log.epoch || (committed.offset !== null && !errorOf(offset) && Number(offset!.offset) < 0)
+    }
+    return new Set(confirmed.filter(isRecreated))
   }
 
   /**
@@ -85,8 +120,8 @@ export class PositionValidation {
     const { cursor, partition, log } = state
     const { knownPosition: position, lookup, buffer } = cursor
     if (bounds.start < 0n || bounds.highWatermark < 0n) throw retriableError('The leader does not know its offsets yet')
-    log.checked()
-    const isLastCopy = position < bounds.start && !buffer.isEmpty
+    log.checked(bounds.isRecreated)
+    const isLastCopy = !bounds.isRecreated && position < bounds.start && !buffer.isEmpty
     const resumeAt = isLastCopy ? position : log.resumeAt(position, bounds, service.fromBeginning(state.topic))
     if (resumeAt !== position) {
       cursor.validated(known(resumeAt))
@@ -117,13 +152,14 @@ export class PositionValidation {
     // A new leader's high watermark lags until its followers have fetched, and Kafka withholds it meanwhile (KIP-207).
     // So a high watermark that is missing or below the position is ignored, unless OFFSET_OUT_OF_RANGE or the end of
     // the epoch has shown that the position is no longer in the log.
-    const isLost = lookup === 'range' || log.hasLost(position, epochEnd)
+    const isRecreated = responses.recreated.has(state)
+    const isLost = isRecreated || lookup === 'range' || log.hasLost(position, epochEnd)
     const isWithheld = [logEnds, highWatermarks].some(results => errorOf(results.get(name)))
     if (!isLost && (isWithheld || offsetOf(highWatermarks, state) < position))
       return { start, end: unbounded, highWatermark: unbounded, epochEnd }
     const hasLaterEpoch = BigInt(nextEpochEnds.get(name)?.offset ?? -1) >= 0n
     const [end, highWatermark] = [offsetOf(logEnds, state), offsetOf(highWatermarks, state)]
-    return { start, end, highWatermark, epochEnd, hasLaterEpoch }
+    return { start, end, highWatermark, epochEnd, hasLaterEpoch, isRecreated }
   }
 
   /**
@@ -134,13 +170,13 @@ export class PositionValidation {
     leader: Address,
     states: readonly PartitionState[],
     listOffsetsMs: number,
-    epochsLater = 0,
+    epochOf = (log: KnownLog) => log.epoch,
   ) {
     const { cluster } = this.run
     const none = new Map<string, never>()
     const asked = states.filter(({ log }) => log.epoch >= 0)
     if (asked.length === 0) return none
-    const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch + epochsLater }))
+    const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: epochOf(log) }))
     try {
       const limitMs = this.epochEndsMs + listOffsetsMs
       const response = cluster.sendOptional(leader, broker => broker.offsetForLeaderEpoch({ topics }), limitMs)

@@ -1,4 +1,5 @@
 import { OffsetLookups } from '../positions/offset-lookups'
+import { OwnTransactions } from '../positions/own-transactions'
 import { PositionValidation } from '../positions/position-validation'
 import { Rewinds } from '../positions/rewinds'
 import { type FakeRun, fakeRun, type LaterLookup, needLookup, type Options } from './fake-run'
@@ -29,7 +30,14 @@ export function fakeLookups(lookup: LaterLookup | 'committed' | null, options?: 
   const { run, commits, requests } = fake
   const a = lookup === 'committed' ? fake.gain(0) : fake.a
   const validation = new PositionValidation(run, commits, fake.retries)
-  const lookups = new OffsetLookups(run, fake.retries, fake.starts, new Rewinds(run, commits, fake.seeks), validation)
+  const lookups = new OffsetLookups(
+    run,
+    fake.retries,
+    fake.starts,
+    new Rewinds(run, commits, fake.seeks),
+    validation,
+    new OwnTransactions(new Map()),
+  )
   if (lookup && lookup !== 'committed') needLookup(a, lookup)
   const update = () => void lookups.update([a])
   const requestFor = (question: Question) => requests.findLast(each => questionOf(each) === question)

@@ -155,7 +155,7 @@ export function fakeRun(options: Options = {}) {
     revokedAllAt: Number.POSITIVE_INFINITY,
     syncedAt: 0,
     handOver: '',
-    lastRound: undefined as { afterLoss: boolean } | undefined,
+    lastRound: { afterLoss: false },
   }
   const leaders = [1, 1]
   const brokers = new Map([1, 2].map(nodeId => [nodeId, { nodeId, host: 'kafka', port: nodeId }]))
@@ -235,6 +235,7 @@ export function fakeRun(options: Options = {}) {
     coordinator,
     reporter,
     inBackground: unguarded,
+    givenUp: new Map(),
     crash,
     close,
   }

@@ -121,7 +121,7 @@ export default {
     atMost(1),
   ),
 
-  'differences: a pod seeks to the end after run()': seeksToTheEnd('run', aboveStock, { difference: 'hand-over' }),
+  'differences: a pod seeks to the end after run()': seeksToTheEnd('run', atMost(1.1)),
   'differences: a pod seeks to the end in onPartitionsAssigned': withoutStock(seeksToTheEnd('callback', 0)),
 
   'differences: restartOnFailure sets a record aside': setsAside(

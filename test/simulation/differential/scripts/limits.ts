@@ -71,18 +71,9 @@ const stopsWithFlag =
   }
 
 export default {
-  // Only the three partitions that move may repeat records.
-  'limits: eachBatch repeats records that it has resolved out of order': worksInParallel(
-    'each record',
-    worseThanStock(300),
-    {
-      difference: 'early return',
-      breaks: {
-        commitWentBack: 'the handler resolves a lower offset after a higher one',
-        repeatedWithoutCause: "that lower offset can be a moved partition's first commit",
-      },
-    },
-  ),
+  'limits: eachBatch repeats nothing at a move if it resolves out of order': worksInParallel('each record', 0, {
+    breaks: { commitWentBack: 'the handler resolves a lower offset after a higher one' },
+  }),
   'limits: eachBatch repeats nothing if it resolves the last offset at its end': worksInParallel('the last record', 0),
 
   // The ceiling is the records that arrive during the 8 s of handOver(), and a second more.
