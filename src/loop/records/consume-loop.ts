@@ -43,6 +43,8 @@ export class ConsumeLoop implements PartitionConsumer {
   readonly hangs: Hangs
   readonly obstacles: Obstacles
   readonly run: RunState
+  /** After `stop()`, resolves when the fetch connections are closed. Leaving the group need not wait for that. */
+  fetcherStopped: Promise<void> | undefined
   private readonly retries: Retries
   private readonly lookups: OffsetLookups
   private readonly fetcher: Fetcher
@@ -89,7 +91,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.run.stop()
     // The error that crashed the consumer may be thrown again by these two steps. They run through `inBackground`,
     // which catches errors, so that the member still leaves its group.
-    this.run.inBackground(() => this.fetcher.close())
+    this.fetcherStopped = new Promise(resolve => this.run.inBackground(() => this.fetcher.stop().finally(resolve)))
     this.run.inBackground(() => this.commits.autoCommitIdlePartitions())
     await this.run.handlersReturned()
   }

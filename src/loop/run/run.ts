@@ -166,6 +166,7 @@ export class Run {
       .stop()
       .then(() => this.tellHandled())
       .then(() => this.member.stop())
+      .then(() => this.loop.fetcherStopped)
       .finally(() => (this.hasEnded = true))
     return this.ending
   }

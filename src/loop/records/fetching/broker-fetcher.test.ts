@@ -274,6 +274,24 @@ test.each<[string, (setting: Setting) => unknown]>([
   expect(setting.a.buffer.isEmpty).toBe(true)
 })
 
+test('a throttled consumer asks for less, and sends no short poll until it has recovered', async () => {
+  const { a, b, update, requests } = start()
+  const askedAfter = async (throttleMs: number) => {
+    await pass(5000)
+    await requests.at(-1)!.throttle(throttleMs)
+    const { length } = requests
+    update(a)
+    update(a, b)
+    return requests.slice(length).map(({ maxBytes }) => maxBytes)
+  }
+  update(a)
+  const [once, twice] = [await askedAfter(100), await askedAfter(100)]
+  expect([once, twice]).toEqual([[500], [250]])
+  let asked = twice
+  for (let i = 0; i < 100 && asked.length < 2; i++) asked = await askedAfter(0)
+  expect(asked).toEqual([1000, 1000])
+})
+
 test('FETCH is emitted at the end of a long poll or at the stop, but not for a short poll', async () => {
   const { fetcher, a, b, update, respond, events, close } = start()
   update(a)

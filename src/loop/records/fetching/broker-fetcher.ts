@@ -1,7 +1,7 @@
 import type { Connection } from '../../../cluster/connection'
 import type { Address, FetchResponse } from '../../../cluster/requests'
 import { Alarm, OverdueWatch } from '../../../support/alarm'
-import { now } from '../../../support/timing'
+import { now, within } from '../../../support/timing'
 import { firstBatchBytes } from '../../decoding/batch-format'
 import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
@@ -30,6 +30,10 @@ export const timerErrorMs = 2
  * Behind slow handlers, its turn could take minutes to come.
  */
 const passedOverMs = 500
+/** The least part of `maxBytes` that a throttled client asks for, and what it adds after each unthrottled response. */
+const quotaStep = 1 / 32
+/** The longest that a stop waits for a broker to close a fetch session. */
+export const closeSessionMs = 250
 /** The longest that the first Fetch of a partition waits for the start offsets of the others. */
 export const startTogetherMs = 1000
 
@@ -97,6 +101,12 @@ export class BrokerFetcher {
    * the next Fetch because of that.
    */
   private early = { count: 0, pausedUntil: 0 }
+  /**
+   * The part of `maxBytes` that a Fetch asks for. A broker refuses a whole response that would exceed the client's quota,
+   * so small ones use the quota best. Until the part has grown back to 1, there are no short polls: they would get
+   * through, and leave nothing for the partitions of the main connection.
+   */
+  private quotaShare = 1
   private rotatesSessions = false
   private isClosed = false
 
@@ -118,15 +128,31 @@ export class BrokerFetcher {
     this.results = new FetchResults(address.nodeId, run, retries)
   }
 
-  close(): void {
+  /**
+   * Like `close()`, but first frees the session's slot at the broker, where it could keep another client from getting
+   * one. The request cannot follow a long poll on its connection, because it would have to wait for that.
+   */
+  async stop(): Promise<void> {
+    const { connection } = this.main.isBusy ? this.second : this.main
+    const session = this.retryAt === 0 && this.main.session.closing
+    if (!session) return this.close()
+    const request = { ...this.run.service.fetch, maxWaitTime: 0, topics: [], session }
+    this.close(connection)
+    await within(
+      connection.send(broker => broker.fetch(request)).catch(() => {}),
+      closeSessionMs,
+    )
+    connection.close()
+  }
+
+  close(except?: Connection): void {
     this.isClosed = true
     this.members = none
     this.active = []
     this.quiet.clear()
     this.overdue.close()
     this.linger.clear()
-    this.main.connection.close()
-    this.second.connection.close()
+    for (const { connection } of [this.main, this.second]) if (connection !== except) connection.close()
     this.events.ended()
   }
 
@@ -174,8 +200,12 @@ export class BrokerFetcher {
     return this.active.some(state => this.isStarvedOrWake(state))
   }
 
+  private get mayPollShort(): boolean {
+    return !this.second.isBusy && this.quotaShare === 1
+  }
+
   private canSendOrWake(): boolean {
-    if (this.main.isBusy && this.second.isBusy) return false
+    if (this.main.isBusy && !this.mayPollShort) return false
     return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
   }
 
@@ -208,7 +238,8 @@ export class BrokerFetcher {
     // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave
     // out the partition with the backlog, and the other partitions would then wait longer than with kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
-    return { wanted, isStarting, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes, ...budget }
+    const maxBytes = Math.min(budget.maxBytes, Math.ceil(this.quotaShare * service.fetch.maxBytes))
+    return { wanted, isStarting, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes, ...budget, maxBytes }
   }
 
   private readonly isUrgent = (state: PartitionState): boolean =>
@@ -241,8 +272,8 @@ export class BrokerFetcher {
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
     // Shorten the wait if other partitions may need this connection soon. That is so if this Fetch leaves partitions
-    // out while the second connection is busy too, or if the start offsets of further partitions are being looked up.
-    if (second.isBusy && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
+    // out while no short poll can be sent, or if the start offsets of further partitions are being looked up.
+    if (!this.mayPollShort && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
     this.run.inBackground(() => this.fetch(main, due, this.quiet, demand, waitMs))
@@ -351,6 +382,8 @@ export class BrokerFetcher {
     const answers = via.session.received(response)
     const hasRecords = answers.some(({ asked, result }) => advances(result, asked.fetchOffset))
     via.throttleMs = response.clientSideThrottleTime
+    this.quotaShare =
+      via.throttleMs > 0 ? Math.max(quotaStep, this.quotaShare / 2) : Math.min(1, this.quotaShare + quotaStep)
     this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
     this.retryAt = 0
     if (hasRecords) this.recordBatchBytes = 0

@@ -57,6 +57,11 @@ export class FetchSession {
     return this.asked.values()
   }
 
+  /** The session of a request that ends this one; null if the broker keeps none. */
+  get closing(): FetchRequest['session'] | null {
+    return this.id ? { id: this.id, epoch: sessionless, forgotten: [] } : null
+  }
+
   get size(): number {
     return this.asked.size
   }

@@ -74,5 +74,5 @@ test('the two connections to a broker last until it has moved or gone, or the co
   expect(countsAfter(() => {})).toEqual([4, 0])
   expect(countsAfter(() => cluster.brokers.set(1, { nodeId: 1, host: 'moved', port: 1 }))).toEqual([6, 2])
   expect(countsAfter(() => cluster.brokers.delete(2))).toEqual([6, 4])
-  expect(countsAfter(() => fetcher.close())).toEqual([6, 6])
+  expect(countsAfter(() => fetcher.stop())).toEqual([6, 6])
 })

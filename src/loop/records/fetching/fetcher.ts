@@ -81,8 +81,8 @@ export class Fetcher {
     return byBroker
   }
 
-  /** Closes the fetch connections, without waiting for the responses to Fetch requests in flight. */
-  close(): void {
-    for (const fetcher of this.brokers.values()) fetcher.close()
+  /** Closes the fetch sessions and connections, without waiting for the responses to Fetch requests in flight. */
+  async stop(): Promise<void> {
+    await Promise.all([...this.brokers.values()].map(fetcher => fetcher.stop()))
   }
 }

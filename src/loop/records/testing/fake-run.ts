@@ -58,6 +58,8 @@ interface Request extends Body {
   ids: number[]
   /** Gives the request's partitions these results, and any further ones the last. Null leaves a partition out. */
   respond(...results: (object | null)[]): Promise<void>
+  /** Responds without partitions, as a broker does to enforce a quota. */
+  throttle(ms: number): Promise<void>
   fail(error: unknown): Promise<void>
 }
 
@@ -79,11 +81,15 @@ function fakeBroker() {
         })
         return pass()
       }
+      const throttle = (clientSideThrottleTime: number) => {
+        resolve({ clientSideThrottleTime, errorCode: 0, sessionId: 0, responses: [] })
+        return pass()
+      }
       const fail = (error: unknown) => {
         reject(error)
         return pass()
       }
-      requests.push({ ...body, api, ids, respond, fail })
+      requests.push({ ...body, api, ids, respond, throttle, fail })
     })
   const apis = ['fetch', 'offsetCommit', 'offsetFetch', 'listOffsets', 'offsetForLeaderEpoch']
   const broker = Object.fromEntries(apis.map(api => [api, handle(api)]))

@@ -136,7 +136,7 @@ const bugInStop: Script = async testbed => {
 const bugInEachStop: Script = async testbed => {
   const sim = testbed()
   const service = sim.service(quick)
-  plantException(sim, 'Fetcher.close', 2)
+  plantException(sim, 'Fetcher.stop', 2)
   for (const stops of [1, 2]) {
     await service.start()
     await service.consumer.disconnect()

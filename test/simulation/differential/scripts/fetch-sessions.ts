@@ -2,7 +2,7 @@
 import type { ServiceOptions } from '../../driver/service'
 import type { Partition } from '../../kafka/cluster'
 import type { SessionRules } from '../../kafka/fetch-sessions'
-import { below, range, sleep, topic } from '../helpers'
+import { at, below, range, sleep, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -98,45 +98,69 @@ const catchUp: Script = async testbed => {
   sim.check('sessionsOpened', opened, below(4))
 }
 
+/** Each of three brokers has a session. The consumer stops during its long polls, or with full buffers. */
+const stops =
+  (load: 'idle' | 'backlog', isBrokerSilent = false): Script =>
+  async testbed => {
+    const sim = testbed({ brokers: 3, partitions: 3 })
+    const { cluster } = sim
+    cluster.sessionRules.evictionChance = 0
+    for (const partition of cluster.partitions) while (partition.leader !== partition.id + 1) sim.reassign(partition)
+    if (load === 'backlog') sim.fill(1, { batches: 1000, size: 100 })
+    const pod = await sim.start({ eachMessage: () => sleep(10) }, { maxBytes: 2000 })
+    await sleep(7000)
+    const sessions = () => sum(cluster.brokers.map(({ sessions }) => sessions.size))
+    sim.check('sessionsBefore', sessions(), 3)
+    if (isBrokerSilent) sim.network.cuts.set(`m0-b${(cluster.coordinator % 3) + 1}`, sim.now + 600_000)
+    sim.check('stopMs', await sim.time(pod.consumer.stop()), below(isBrokerSilent ? 300 : 30))
+    sim.check('sessionsAfter', sessions(), Number(isBrokerSilent))
+  }
+
 /**
- * Something happens to a quiet partition, and then it gets two records. Heartbeats are rare and a worker is
- * always idle, because a heartbeat or a wait for a worker makes the consumer look at all partitions.
+ * Something happens to a quiet partition, and then it gets two records. Heartbeats and responses are rare, and a worker
+ * is always idle, because each of those, or a wait for a worker, can make the consumer look at all partitions.
  */
 const quietPartitions =
   (options: ServiceOptions): Script =>
   async testbed => {
-    const sim = testbed({ brokers: 3, racks: 3, partitions: 9 })
+    const sim = testbed({ brokers: 3, racks: 3, partitions: 9, records: 1 })
     const { cluster } = sim
-    const pod = await sim.start({ partitionsConsumedConcurrently: 3 }, { heartbeatInterval: 9000, ...options })
+    const rare = { maxWaitTimeInMs: 20_000, sessionTimeout: 90_000, assignor: { heartbeatIntervalMs: 25_000 } }
+    const pod = await sim.start({ partitionsConsumedConcurrently: 3 }, { ...rare, ...options })
     const { consumer } = pod
-    const pauseBriefly = async (topics: { topic: string; partitions?: number[] }[]) => {
+    const pauseBriefly = async (id: number, topics: { topic: string; partitions?: number[] }[]) => {
       consumer.pause(topics)
-      await sleep(cluster.random.logUniform(1, 12_000))
-      consumer.resume(topics)
+      await sleep(cluster.random.logUniform(1, 30_000)).then(() => sim.send(id))
+      await sleep(cluster.random.logUniform(1, 12_000)).then(() => consumer.resume(topics))
+      return sim.until(() => sim.unhandled === 0)
     }
+    /** An event that makes the consumer deliver a record resolves with how long that took. */
     const events: Record<string, (partition: Partition) => unknown> = {
-      pause: ({ id }) => pauseBriefly([{ topic, partitions: [id] }]),
-      pauseOfTopic: () => pauseBriefly([{ topic }]),
-      seek: ({ id, end }) => consumer.seek({ topic, partition: id, offset: String(end) }),
+      pause: ({ id }) => pauseBriefly(id, [{ topic, partitions: [id] }]),
+      pauseOfTopic: ({ id }) => pauseBriefly(id, [{ topic }]),
+      seek: ({ id, end }) => {
+        const { duplicates } = sim
+        consumer.seek(at(end - 1, id))
+        return sim.until(() => sim.duplicates > duplicates)
+      },
       election: partition => cluster.moveLeader(partition, cluster.random.pick(partition.replicas)),
       eviction: ({ leader }) => cluster.broker(leader).sessions.clear(),
     }
     for (const [name, happen] of Object.entries(events)) {
-      const before = sim.handled.length
+      let waitMs = 0
       for (const _ of range(20)) {
         await sleep(cluster.random.logUniform(1, 12_000))
         const partition = cluster.random.pick(cluster.partitions)
-        await happen(partition)
+        waitMs = Math.max(waitMs, Number((await happen(partition)) ?? 0))
         for (const _ of range(2)) {
           sim.send(partition.id)
-          await sim.until(() => sim.unhandled === 0)
+          waitMs = Math.max(waitMs, await sim.until(() => sim.unhandled === 0))
         }
       }
-      const waitMs = Math.max(...sim.handled.slice(before).map(({ waitMs }) => waitMs!))
-      sim.check(`waitMs after ${name}`, Math.round(waitMs), below(2000))
+      sim.check(`waitMs after ${name}`, waitMs, below(2000))
     }
     sim.check('fetchesForEachRecord', pod.sent('Fetch').length / sim.sent, below(10))
-    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
+    sim.expect({ unhandled: 0, duplicates: 20, crashes: 0 })
   }
 
 export default {
@@ -151,5 +175,8 @@ export default {
   'fetch sessions: requests get lost': withoutStock(lost('request')),
   'fetch sessions: responses get lost': withoutStock(lost('response')),
   'fetch sessions: a catch-up keeps its session': withoutStock(catchUp),
+  'fetch sessions: a stop closes them': withoutStock(stops('idle')),
+  'fetch sessions: also in a backlog': withoutStock(stops('backlog')),
+  'fetch sessions: a stop gives up soon on a silent broker': withoutStock(stops('idle', true)),
   'fetch sessions: an old broker starves no partition': withoutStock(unfairBroker),
 } satisfies Scripts
