@@ -11,14 +11,14 @@ import { type Figures, type Row, steady, units } from './rows'
 import type { ServiceCommands } from './service'
 import type { Client } from './sides'
 
-type Traffic = typeof steady & { isSecured?: true }
+type Traffic = typeof steady & { cluster?: 'secured' }
 
 const rare: Traffic = { ...steady, perSecond: 50, settleSeconds: 1, seconds: 10 }
 const lowTrafficRows: Record<string, Traffic> = {
   '50-in-12': rare,
   '300-in-12': { ...rare, perSecond: 300, seconds: 5 },
   '50-in-300': { ...rare, partitions: 300 },
-  '50-in-12-tls': { ...rare, isSecured: true },
+  '50-in-12-tls': { ...rare, cluster: 'secured' },
 }
 
 export async function atLowTraffic(argv: string[], only: string | undefined, runs: number): Promise<string> {
@@ -27,9 +27,9 @@ export async function atLowTraffic(argv: string[], only: string | undefined, run
   const lines: Cell[][] = []
   let broker: Broker | undefined
   for (const [name, traffic] of select(lowTrafficRows, only?.split(','))) {
-    if (!broker || traffic.isSecured !== broker.isSecured) {
+    if (!broker || traffic.cluster !== broker.cluster) {
       await broker?.remove()
-      broker = await startBroker(traffic.isSecured)
+      broker = await startBroker(traffic.cluster)
     }
     const results = await measureTogether(broker, traffic, clients, node, runs)
     say(`${name}: ${JSON.stringify(results)}`)

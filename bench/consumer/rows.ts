@@ -1,6 +1,6 @@
 /** The scenarios ("rows") of `npm run bench:consumer`. */
 import type { ConsumerConfig, ConsumerRunConfig } from 'kafkajs'
-import type { Backlog } from '../live/broker'
+import type { Backlog, ClusterKind } from '../live/broker'
 
 export const units = {
   ms: 'ms from `run()` to the last record',
@@ -11,6 +11,8 @@ export const units = {
   peakMemory: 'peak memory, MB',
   longestStall: 'longest stall of the event loop, ms',
   requestsPerMinute: 'requests a minute',
+  loadMs: 'ms to load the package and make a consumer',
+  firstRecordMs: 'ms from the first import to the first record',
 }
 export type Figures = Partial<Record<keyof typeof units, number>>
 
@@ -25,7 +27,10 @@ export interface Row {
   warmUp?: Backlog
   /** How a `steady` load differs from the default. */
   traffic?: Partial<typeof steady>
+  cluster?: ClusterKind
   roundTripMs?: number
+  /** Registers a gzip codec of the service's own. */
+  hasOwnCodec?: true
   consumer?: Partial<ConsumerConfig>
   run?: ConsumerRunConfig
   eachBatch?: true
@@ -46,6 +51,8 @@ export const idle = { warmUpSeconds: 4, seconds: 5 }
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
 const json: Backlog = { ...deep, topic: 'json', records: 300_000, recordsPerBatch: 40, recordBytes: 300, isJson: true }
 const gzip: Backlog = { ...json, topic: 'gzip', recordsPerBatch: 10, isGzip: true }
+
+const large: Backlog = { ...deep, topic: 'large', records: 12_000, recordsPerBatch: 5, recordBytes: 50_000 }
 
 /** The same records spread over more or fewer partitions. Commits are off, as stock kafkajs waits for one per batch. */
 const spread = (partitions: number): Row => ({
@@ -120,6 +127,29 @@ export const backlogRows: Record<string, Row> = {
   'json-unbatched': backlog({ ...json, topic: 'json-unbatched', records: 180_000, recordsPerBatch: 1 }),
   'json-gzip': backlog(gzip),
   batches: { ...backlog(deep), eachBatch: true, shows: ['recordsPerSecond'] },
+  large: backlog(large),
+  'json-transactions': backlog({
+    ...json,
+    topic: 'json-transactions',
+    records: 180_000,
+    recordsPerBatch: 20,
+    isTransactional: true,
+  }),
+  'json-600': backlog({ ...json, topic: 'json-600', partitions: 600, recordsPerBatch: 10 }),
+}
+
+const hard = (load: Backlog, rest?: Partial<Row>): Row => ({
+  ...backlog(load),
+  shows: ['recordsPerSecond', 'cpuPerRecord'],
+  ...rest,
+})
+
+/** The rows of `--hard-loads`. */
+export const hardRows: Record<string, Row> = {
+  huge: hard({ ...deep, topic: 'huge', records: 600, recordsPerBatch: 1, recordBytes: 1_000_000 }),
+  'own-codec': hard({ ...gzip, records: 120_000 }, { hasOwnCodec: true }),
+  tls: hard(json, { cluster: 'secured' }),
+  'three-distant': hard(json, { cluster: 'three', roundTripMs: 20 }),
 }
 
 /** The rows of `--other-clients`. They set no option that only kafkajs has. */

@@ -2,10 +2,13 @@
 import { createRequire } from 'node:module'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Readable } from 'node:stream'
+import { gunzipSync } from 'node:zlib'
 import type { Consumer, ConsumerRunConfig } from 'kafkajs'
 import { percentile } from '../../test/support/figures'
 import { now, sleep } from '../../test/support/wait'
-import { type Contender, consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
+import type { Backlog } from '../live/broker'
+import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
+import { fetchBare } from './bare-socket'
 import { type Figures, idle, type Row, steady } from './rows'
 import type { Client, OtherClient } from './sides'
 
@@ -71,7 +74,11 @@ function runConfigFor(row: Row): ConsumerRunConfig {
 
 type Job = Omit<Target, 'contender'> & { topic: string; row: Row }
 
-async function startKafkajs(contender: Contender, { topic, row, ...target }: Job) {
+async function startKafkajs(contender: Target['contender'], { topic, row, ...target }: Job) {
+  if (row.hasOwnCodec) {
+    const { CompressionCodecs, CompressionTypes }: typeof import('kafkajs') = require('kafkajs')
+    CompressionCodecs[CompressionTypes.GZIP] = () => ({ decompress: async (bytes: Buffer) => gunzipSync(bytes) })
+  }
   consumer = consumerOf({ ...target, contender }, row.consumer)
   consumer.on(consumer.events.CRASH, ({ payload }) => console.error(`${contender} crashed: ${payload.error}`))
   if (row.hasListener) consumer.on(consumer.events.GROUP_JOIN, () => {})
@@ -126,6 +133,12 @@ async function startKafkaTs({ folder, settings }: OtherClient, { broker, groupId
   await kafka.startConsumer({ groupId, topics: [topic], fromBeginning: true, onBatch, ...settings })
 }
 
+async function startBare({ broker, topic, row }: Job) {
+  const handle = handlerFor(row)
+  await fetchBare(broker, topic, (row.load as Backlog).partitions, length => handle(0, { length } as Received[]))
+  startClock()
+}
+
 const startOther = { confluent: startConfluent, platformatic: startPlatformatic, 'kafka-ts': startKafkaTs }
 
 const commands = {
@@ -133,6 +146,7 @@ const commands = {
     figures = new Promise(resolve => (finish = resolve))
     // The monitor's timer would add to the CPU time of the other rows.
     if (job.row.shows.includes('longestStall')) loopDelay.enable()
+    if (client === 'bare') return startBare(job)
     return typeof client === 'string' ? startKafkajs(client, job) : startOther[client.name](client, job)
   },
   disconnect: () => consumer.disconnect(),

@@ -1,7 +1,7 @@
 /** What `npm run bench:consumer -- --other-clients` compares. bench/README.md gives the reasons for the settings. */
 import type { ConsumerConfig, ConsumerRunConfig } from 'kafkajs'
 import { installConfluent, installKafkaTs, installPlatformatic } from '../../test/support/other-clients'
-import type { Contender } from '../live/measured'
+import type { Target } from '../live/measured'
 
 /** A client other than kafkajs: the folder of its package, and the consumer options that differ from its defaults. */
 export interface OtherClient {
@@ -10,7 +10,8 @@ export interface OtherClient {
   settings?: object
 }
 
-export type Client = Contender | OtherClient
+/** `bare` is the socket of bare-socket.ts. */
+export type Client = Target['contender'] | 'bare' | OtherClient
 
 interface Side {
   title: string

@@ -1,26 +1,31 @@
 /** Starts the broker for a benchmark, and produces the records that the measured consumers read. */
 import { randomBytes, randomInt, randomUUID } from 'node:crypto'
-import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
+import { CompressionTypes, Kafka, logLevel, Partitioners, type ProducerRecord } from 'kafkajs'
 import { startKafka } from '../../test/support/kafka'
 import { startSecuredKafka } from '../../test/support/secured'
 import { createTopics } from '../../test/support/topics'
 import { now, sleep, until } from '../../test/support/wait'
 
+const createPartitioner = Partitioners.DefaultPartitioner
+
 export type Broker = Awaited<ReturnType<typeof startBroker>>
 
+/** Instead of one plain broker: one that requires TLS and SASL, or three. */
+export type ClusterKind = 'secured' | 'three' | undefined
+
 /** The broker needs no teardown: watchdog.ts removes it when the benchmark exits. */
-export async function startBroker(isSecured?: true) {
+export async function startBroker(cluster?: ClusterKind) {
   // The test broker's default heap of 256 MB is too small for thousands of partitions.
   process.env._JAVA_OPTIONS ??= '-Xms1g -Xmx1g'
-  const { brokers, credentials, remove } = await (isSecured
+  const { brokers, credentials, remove } = await (cluster === 'secured'
     ? startSecuredKafka({ properties: { 'connections.max.reauth.ms': '0' } })
-    : startKafka({ asProcesses: true }))
+    : startKafka({ asProcesses: true, nodes: cluster === 'three' ? 3 : 1 }))
   const client = new Kafka({ brokers, ...credentials, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
   const admin = client.admin()
-  const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner })
+  const producer = client.producer({ createPartitioner })
   await Promise.all([admin.connect(), producer.connect()])
   const close = () => Promise.all([admin.disconnect(), producer.disconnect()]).then(remove)
-  return { address: brokers[0]!, isSecured, credentials, admin, producer, remove: close }
+  return { address: brokers[0]!, addresses: brokers, cluster, credentials, client, admin, producer, remove: close }
 }
 
 export async function createTopic({ admin }: Broker, topic: string, partitions: number): Promise<void> {
@@ -40,6 +45,8 @@ export interface Backlog {
   /** Gives each record a key, a JSON value and three headers. Otherwise it has only a value of zeros. */
   isJson?: true
   isGzip?: true
+  /** Writes one batch for each partition in a transaction, so that a marker follows each batch. */
+  isTransactional?: true
 }
 
 /** A record as a service would write it. Its ids are random, so that it does not compress unusually well. */
@@ -68,7 +75,26 @@ export async function ensureBacklog(broker: Broker, backlog: Backlog): Promise<v
     partition: i % partitions,
   }))
   const compression = isGzip ? CompressionTypes.GZIP : CompressionTypes.None
-  for (let sent = 0; sent < records; sent += messages.length) await producer.send({ topic, messages, compression })
+  const request = { topic, messages, compression }
+  if (backlog.isTransactional) await sendInTransactions(broker, request, records / messages.length)
+  else for (let sent = 0; sent < records; sent += messages.length) await producer.send(request)
+}
+
+/** Several producers take turns, because each has to wait until its last transaction's markers are written. */
+async function sendInTransactions({ client }: Broker, request: ProducerRecord, count: number): Promise<void> {
+  let left = count
+  async function send() {
+    const retry = { retries: 100, initialRetryTime: 10, maxRetryTime: 200 }
+    const producer = client.producer({ transactionalId: randomUUID(), retry, createPartitioner })
+    await producer.connect()
+    while (left-- > 0) {
+      const transaction = await producer.transaction()
+      await transaction.send(request)
+      await transaction.commit()
+    }
+    await producer.disconnect()
+  }
+  await Promise.all(Array.from({ length: 8 }, send))
 }
 
 export interface Traffic {
