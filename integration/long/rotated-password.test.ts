@@ -1,17 +1,12 @@
 /** Tests a group whose SASL password is changed on the broker while it runs. */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
 import { deniedMs } from '../../src/cluster/failures'
 import { maxIdleMs } from '../../src/loop/sockets/socket'
-import { run } from '../../test/support/cache'
 import { GroupDriver } from '../../test/support/driver'
 import type { RunningKafka } from '../../test/support/kafka'
-import { fetchJars, shortLivedJvm } from '../../test/support/kafka/java'
 import { fewThreads } from '../../test/support/kafka/properties'
-import { startSecuredKafka } from '../../test/support/secured'
+import { setScramPassword, startSecuredKafka } from '../../test/support/secured'
 import { until } from '../../test/support/wait'
-import { temporaryDirectory } from '../../test/support/watchdog'
 
 const sasl = { mechanism: 'scram-sha-256', username: 'service', password: 'before' } as const
 const properties = {
@@ -32,20 +27,7 @@ afterAll(async () => {
   await kafka?.remove()
 })
 
-async function setPassword(password: string) {
-  const config = join(temporaryDirectory('admin'), 'admin.properties')
-  writeFileSync(
-    config,
-    Object.entries(kafka.javaCredentials!)
-      .map(entry => `${entry.join('=')}\n`)
-      .join(''),
-  )
-  await run('java', [
-    ...[...shortLivedJvm, '-cp', `${await fetchJars()}/*`, 'kafka.admin.ConfigCommand'],
-    ...['--bootstrap-server', kafka.brokers[0]!, '--command-config', config],
-    ...['--alter', '--user', sasl.username, '--add-config', `SCRAM-SHA-256=[password=${password}]`],
-  ])
-}
+const setPassword = (password: string) => setScramPassword(kafka, 'SCRAM-SHA-256', sasl.username, password)
 
 test('after its password is changed, a group outlasts its metadata and a member, and misses no record (needs Java and OpenSSL)', async () => {
   kafka = await startSecuredKafka({ properties })

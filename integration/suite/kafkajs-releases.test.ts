@@ -12,7 +12,6 @@ import { createTopics } from '../../test/support/topics'
 const program = `
   const [path, brokers, topic, missingMethod] = JSON.parse(process.argv[1])
   const { Kafka, CompressionTypes, logLevel } = require(path)
-  const { failedAssumptions } = require('./dist/kafkajs/assumptions')
   const seen = { warnings: [], handled: [[], []] }
   const logger = { info() {}, error: (_, line) => seen.warnings.push(line), warn: ({ event, missing }) => seen.warnings.push(event + ' ' + missing) }
   if (missingMethod) delete require(path + '/src/consumer/runner').prototype[missingMethod]
@@ -25,10 +24,8 @@ const program = `
     for (const partitions of [[0, 0, 0], [1]])
       await producer.send({ topic, messages: partitions.map(partition => ({ partition, value: 'x' })), compression: CompressionTypes.GZIP })
 
-    let cluster
     const assignor = require('./dist').cooperativeStickyAssignor({ logger })
-    const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100, partitionAssigners: [config => ((cluster = config.cluster), assignor(config))] })
-    seen.failed = failedAssumptions({ connection: (await cluster.connectionPoolBuilder.build()).pool[0] })
+    const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100, partitionAssigners: [assignor] })
     await consumer.subscribe({ topic, fromBeginning: true })
     let meet
     const met = new Promise(resolve => (meet = resolve))
@@ -65,7 +62,7 @@ async function consumeWith(version: string, missingMethod = '') {
   return JSON.parse(stdout)
 }
 
-const expected = { failed: [], warnings: [], handled: [['0', '2'], ['0']], paused: [0], committed: ['0@3', '1@1'] }
+const expected = { warnings: [], handled: [['0', '2'], ['0']], paused: [0], committed: ['0@3', '1@1'] }
 
 const versions = ['2.2.0', ...(process.env.FULL ? ['2.2.1', '2.2.2', '2.2.3'] : []), '2.2.4']
 

@@ -13,7 +13,7 @@ const sameFailureMs = 3000
 /** How long after its last request a connection is kept, if the metadata do not list its address. */
 const unlistedMs = 60_000
 
-export const keyOf = ({ host, port }: Address): string => `${host}:${port}`
+export const keyOf = (address: Address | null): string => (address ? `${address.host}:${address.port}` : 'bootstrap')
 
 const isOutOfReach = (error: unknown) => kindOf(error) === 'unreachable' || kindOf(error) === 'denied'
 
@@ -104,7 +104,7 @@ export class Cluster extends KnownTopics {
   /** Sends a request to one broker, without retries. A null address means a bootstrap broker. */
   async send<Response>(address: Address | null, request: Request<Response>, kind?: RequestKind): Promise<Response> {
     if (!this.subscribed) throw connectionClosed('The consumer has stopped')
-    const key = address ? keyOf(address) : 'bootstrap'
+    const key = keyOf(address)
     const connection = this.connections.get(key) ?? { ...this.connect(address), usedAt: 0 }
     this.connections.set(key, connection)
     connection.usedAt = now()

@@ -32,4 +32,9 @@ export interface ConnectionOptions {
   readonly onClosedByBroker?: () => void
   /** If false, Metadata requests on this connection never create a topic, whatever the consumer's option says. */
   readonly allowAutoTopicCreation?: false
+  /**
+   * True if the requests answer a call of the service, such as `subscribe()`. As with kafkajs, only `requestTimeout`
+   * limits them, and the service gets their errors.
+   */
+  readonly isForService?: true
 }

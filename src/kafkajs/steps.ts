@@ -3,9 +3,6 @@ export type Step<Method> = Method extends (...args: infer Args) => infer Result
   ? (next: (...args: Args) => Result, ...args: Args) => Result
   : never
 
-/** The steps that one part of this package adds to the methods of an object. `patches.ts` puts them in order. */
-export type Steps<Target> = { readonly [Name in keyof Target]?: Step<Target[Name]> }
-
 type AnyMethod = (...args: unknown[]) => unknown
 
 /** Replaces a method of one object by `steps`, of which the first is called first. Undefined steps are left out. */

@@ -12,13 +12,13 @@ import { namesOf, partitionsByTopic } from '../planner/partition-lists'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { StickyAssignorError } from '../support/errors'
 import { CallbackCrashes } from './callback-crashes'
+import { ClusterCalls } from './cluster-calls'
 import { createGroup, type Group } from './group/group'
 import { Health } from './health/health'
-import { type LoopSteps, patchCluster, patchPools, workaroundsFor } from './patches'
 import { Run } from './run/run'
 import { RunSupervisor } from './run/supervisor'
-import { connectionsOf } from './sockets/connection'
-import { ServiceFunctions } from './workarounds/service-functions'
+import { Client } from './sockets/client'
+import { Sockets } from './sockets/connection'
 
 /** Why a `run()` cannot use this package's loop. */
 export type Unfit = { readonly reason: 'internals'; readonly missing: string }
@@ -28,7 +28,7 @@ export class OwnLoop {
   private readonly group: Group
   private readonly health: Health
   private readonly supervisor: RunSupervisor
-  private steps: LoopSteps
+  private readonly calls: ClusterCalls
   private options: AssignorOptions = {}
 
   /**
@@ -38,13 +38,17 @@ export class OwnLoop {
   constructor(
     { cluster, reporter, inBackground, readable }: ConsumerParts,
     logger: KafkaJSLogger,
-    private readonly onBypassed: (coordinator: Broker) => Broker,
+    onBypassed: (coordinator: Broker) => Broker,
   ) {
-    const workarounds = workaroundsFor(cluster, new ServiceFunctions(() => this.supervisor.live !== null, reporter))
-    const sessionMs = () => this.supervisor.latest?.membership.sessionMs ?? 0
-    const connections = connectionsOf(cluster, patchPools(cluster, workarounds), sessionMs, inBackground, reporter)
-    patchCluster(cluster, workarounds, connections, () => this.steps)
-    const brokers = new Cluster(connections.connect, metadataMaxAgeOf(cluster))
+    const sockets = new Sockets(
+      new Client(cluster, {
+        sessionMs: () => this.supervisor.latest?.membership.sessionMs ?? 0,
+        isRunning: () => this.supervisor.live !== null,
+        inBackground,
+        reporter,
+      }),
+    )
+    const brokers = new Cluster(sockets.connect, metadataMaxAgeOf(cluster))
     this.group = createGroup(brokers, reporter, inBackground, readable)
     this.health = new Health(this.group, () => this.supervisor.shouldRun)
     const callbackCrashes = new CallbackCrashes(this.group.assignedCalls)
@@ -52,10 +56,7 @@ export class OwnLoop {
       this.health.crashed(error, willRestart)
       callbackCrashes.delayRestart(error)
     })
-    this.steps = {
-      ...this.supervisor.steps,
-      findGroupCoordinator: async (find, options) => this.ownCoordinator() ?? this.watchForJoin(await find(options)),
-    }
+    this.calls = new ClusterCalls(cluster, sockets, this.supervisor, this.group.coordinator, onBypassed)
   }
 
   configure(strategies: readonly string[], options: AssignorOptions): void {
@@ -64,9 +65,9 @@ export class OwnLoop {
     this.group.callbacks.configure(options)
   }
 
-  /** Leaves the consumer to kafkajs' loop for good. The workarounds for kafkajs' cluster and connections stay. */
+  /** Leaves the consumer to kafkajs' loop for good. */
   withdraw(): void {
-    this.steps = {}
+    this.calls.withdraw()
   }
 
   status(): ConsumerStatus {
@@ -114,27 +115,5 @@ export class OwnLoop {
     const { hangs, obstacles, commits } = run.loop
     this.health.watch({ membership: run.membership, records: run.records, hangs, obstacles, commits })
     return run
-  }
-
-  /**
-   * Lets `consumer.describeGroup()` use this package's connection to the coordinator, because kafkajs does not refresh
-   * its own broker list while this package runs the consumer. Returns null if this package is not running the consumer.
-   */
-  private ownCoordinator(): Broker | null {
-    if (!this.supervisor.live?.membership.isAlive) return null
-    return {
-      describeGroups: request => this.group.coordinator.send(broker => broker.describeGroups(request)),
-    } as Broker
-  }
-
-  /**
-   * Wraps the coordinator to detect a JoinGroup from kafkajs. kafkajs sends one only if it has not called this
-   * package's hook, for example because another library has replaced the hook.
-   */
-  private watchForJoin(coordinator: Broker): Broker {
-    const view: Broker = Object.create(coordinator)
-    // kafkajs uses `view` for the round's other requests too, so all methods of the new coordinator are copied to it.
-    view.joinGroup = request => Object.assign(view, this.onBypassed(coordinator)).joinGroup(request)
-    return view
   }
 }

@@ -1,8 +1,9 @@
 /** Starts brokers that require TLS and SASL PLAIN. They read a local certificate, so they never run in containers. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { run } from './cache'
 import { type KafkaOptions, type RunningKafka, startKafka } from './kafka'
+import { fetchJars, shortLivedJvm } from './kafka/java'
 import { temporaryDirectory } from './watchdog'
 
 export const passwords = {
@@ -57,4 +58,16 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
       ...trust,
     },
   }
+}
+
+/** Uses Kafka's own tool, because kafkajs lacks the request. */
+export async function setScramPassword(kafka: RunningKafka, mechanism: string, user: string, password: string) {
+  const config = join(temporaryDirectory('admin'), 'admin.properties')
+  const lines = Object.entries(kafka.javaCredentials!).map(entry => `${entry.join('=')}\n`)
+  writeFileSync(config, lines.join(''))
+  await run('java', [
+    ...[...shortLivedJvm, '-cp', `${await fetchJars()}/*`, 'kafka.admin.ConfigCommand'],
+    ...['--bootstrap-server', kafka.brokers[0]!, '--command-config', config],
+    ...['--alter', '--user', user, '--add-config', `${mechanism}=[password=${password}]`],
+  ])
 }

@@ -4,25 +4,28 @@
  * A `--config` module that makes a real broker look like one with the flaw that the variable FLAW names. With the
  * variable PROXY_PORT, all connections go to that port.
  */
-const Broker = require('kafkajs/src/broker')
 const apiKeys = require('kafkajs/src/protocol/requests/apiKeys')
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
-const { Wire } = require('../../../dist/loop/sockets/wire')
+const requests = require('../../../dist/loop/requests/broker')
+const signIn = require('../../../dist/loop/sockets/sign-in')
 const { decodeSubscription, encodeAssignment, encodeSubscription } = require('../../../dist/protocol')
 
 function tamper(method, change) {
-  const original = Broker.prototype[method]
-  Broker.prototype[method] = async function (request) {
-    return change(() => original.call(this, request), request, this)
+  const { brokerOf } = requests
+  requests.brokerOf = line => {
+    const broker = brokerOf(line)
+    return { ...broker, [method]: async request => change(() => broker[method](request), request, line) }
   }
 }
 
-const offer = change =>
-  tamper('apiVersions', async send => {
-    const versions = await send()
+function offer(change) {
+  const { askVersions } = signIn
+  signIn.askVersions = async (...args) => {
+    const versions = await askVersions(...args)
     change(versions)
     return versions
-  })
+  }
+}
 
 const subscribeWith = change =>
   tamper('joinGroup', (send, { groupProtocols }) => {
@@ -34,12 +37,10 @@ const subscribeWith = change =>
 const afterSync = action => tamper('syncGroup', send => send().finally(() => setTimeout(action)))
 
 function leaveForOthers(respond) {
-  // Each kafkajs client has its own logger, which tells whose connection a request is on.
+  // Each client has its own object of modules, which tells whose connection a request is on.
   const joinedBy = new Map()
-  tamper('syncGroup', (send, { memberId }, { rootLogger }) => joinedBy.set(memberId, rootLogger) && send())
-  tamper('leaveGroup', (send, { memberId }, { rootLogger }) =>
-    joinedBy.get(memberId) === rootLogger ? send() : respond(),
-  )
+  tamper('syncGroup', (send, { memberId }, { modules }) => joinedBy.set(memberId, modules) && send())
+  tamper('leaveGroup', (send, { memberId }, { modules }) => (joinedBy.get(memberId) === modules ? send() : respond()))
 }
 
 const ofKafka22 = { JoinGroup: 4, SyncGroup: 2, Heartbeat: 2, LeaveGroup: 2 }
@@ -80,13 +81,11 @@ const flaws = {
       throw new Error('hunter2')
     }),
   'rejects later': () => afterSync(() => Promise.reject('hunter2')),
-  'shows each Fetch': () => {
-    const { send } = Wire.prototype
-    Wire.prototype.send = function (format, content, waitMs) {
-      if (format.api.apiName === 'Fetch') console.error(`Fetch of ${content.maxBytes}`)
-      return send.call(this, format, content, waitMs)
-    }
-  },
+  'shows each Fetch': () =>
+    tamper('fetch', (send, { maxBytes }) => {
+      console.error(`Fetch of ${maxBytes}`)
+      return send()
+    }),
 }
 
 flaws[String(process.env.FLAW)]?.()

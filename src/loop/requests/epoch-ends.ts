@@ -1,12 +1,10 @@
 import { errorCodes } from '../../cluster/codes'
 import type { Broker, EpochEndsResponse } from '../../cluster/requests'
-import type { ConnectionPool, KafkaJSBroker } from '../../kafkajs/internals'
-import { Writer } from '../../protocol/writer'
-import { offers, requestOf } from './own-requests'
+import type { Call } from './call'
 import { Fields } from './response-fields'
 
 /** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */
-const api = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
+export const epochEndsApi = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
 const consumerReplicaId = -1
 const unknownEpoch = -1
 /**
@@ -23,11 +21,12 @@ const usualCodes: readonly number[] = [
   errorCodes.UNKNOWN_LEADER_EPOCH,
 ]
 
-/** Implements the request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks, for a connected broker. */
-export function epochEndsOf(broker: KafkaJSBroker, pool: ConnectionPool): Broker['offsetForLeaderEpoch'] {
-  if (!offers(broker, api)) return () => Promise.reject(notOffered())
-  return async ({ topics }) => {
-    const writer = new Writer()
+type Request = Parameters<Broker['offsetForLeaderEpoch']>[0]
+
+/** The request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks. */
+export const epochEndsCall = ({ topics }: Request): Call<EpochEndsResponse> => ({
+  api: epochEndsApi,
+  body(writer) {
     writer.int32(consumerReplicaId)
     writer.int32(topics.length)
     for (const { topic, partitions } of topics) {
@@ -36,18 +35,13 @@ export function epochEndsOf(broker: KafkaJSBroker, pool: ConnectionPool): Broker
       for (const { partition, epoch } of partitions)
         for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
     }
-    const request = requestOf(api, writer)
-    return (await pool.send({ request, response: { decode, parse }, logResponseError: false })) as EpochEndsResponse
-  }
-}
+  },
+  decode,
+  parse,
+})
 
-const notOffered = () =>
-  Object.assign(new Error(`the broker does not offer version ${api.apiVersion}`), {
-    name: 'KafkaJSServerDoesNotSupportApiKey',
-  })
-
-async function decode(bytes: Buffer) {
-  const fields = new Fields(bytes)
+function decode(pieces: readonly Buffer[]) {
+  const fields = new Fields(pieces)
   const readPartition = () => {
     const [errorCode, partition, epoch, end] = [fields.int16(), fields.int32(), fields.int32(), fields.int64()]
     return {
@@ -62,11 +56,9 @@ async function decode(bytes: Buffer) {
 }
 
 /** Throws if the response is empty, or if the broker has refused the request for every partition. */
-async function parse(data: unknown): Promise<unknown> {
-  const codes = (data as EpochEndsResponse).responses.flatMap(({ partitions }) =>
-    partitions.map(({ errorCode }) => errorCode),
-  )
-  if (codes.some(code => usualCodes.includes(code))) return data
+function parse(response: EpochEndsResponse): EpochEndsResponse {
+  const codes = response.responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
+  if (codes.some(code => usualCodes.includes(code))) return response
   const [errorCode] = codes
   if (errorCode === undefined) throw Object.assign(new Error('the response is empty'), { name: 'EmptyResponseError' })
   throw Object.assign(new Error(`error code ${errorCode}`), { errorCode })

@@ -3,7 +3,6 @@ import type { CrashEvent, Runner } from '../../kafkajs/internals'
 import { wrap } from '../../kafkajs/steps'
 import type { Reporter } from '../../report/reporter'
 import type { HandOverResult } from '../../report/status'
-import type { LoopSteps } from '../patches'
 import { guardListeners } from './events'
 import type { Run } from './run'
 
@@ -93,17 +92,13 @@ export class RunSupervisor {
     return this.latest?.handOver(timeoutMs)
   }
 
-  readonly steps: LoopSteps = {
-    connect: connect => {
-      if (!this.latest) this.hasHandedOver = false
-      return connect()
-    },
-    disconnect: disconnect => {
-      if (this.crash) this.crash.calls++
-      this.hasDisconnected = true
-      return disconnect()
-    },
-    needsConnections: () => this.live !== null,
+  connecting(): void {
+    if (!this.latest) this.hasHandedOver = false
+  }
+
+  disconnecting(): void {
+    if (this.crash) this.crash.calls++
+    this.hasDisconnected = true
   }
 
   /**

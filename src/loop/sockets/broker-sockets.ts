@@ -1,9 +1,10 @@
 import { backoffMs, kindOf } from '../../cluster/failures'
-import type { Reporter } from '../../report/reporter'
-import type { InBackground } from '../../support/background'
+import type { Address } from '../../cluster/requests'
 import { describeError } from '../../support/errors'
 import { Condition, now } from '../../support/timing'
-import { type Endpoint, type Sender, Socket } from './socket'
+import type { Client } from './client'
+import type { Sender } from './exchange'
+import { Socket } from './socket'
 
 /**
  * While requests can borrow another socket, reconnecting is not urgent. The reconnect back-off then grows to a quarter
@@ -33,10 +34,10 @@ export class BrokerSockets {
   private readonly sockets = new Set<Socket>()
   private readonly senders = new Set<Sender>()
 
+  /** @param address null for the bootstrap brokers */
   constructor(
-    private readonly endpoint: Endpoint,
-    private readonly inBackground: InBackground,
-    private readonly reporter?: Pick<Reporter, 'warnOnce' | 'forget'>,
+    private readonly client: Client,
+    readonly address: Address | null,
   ) {}
 
   get open(): Socket[] {
@@ -65,7 +66,7 @@ export class BrokerSockets {
    * different address.
    */
   backoffLeftMs(isUrgent: boolean): number {
-    if (!this.failures || !this.endpoint.address) return 0
+    if (!this.failures || !this.address) return 0
     const { since, backoffFrom, backoffMs } = this.failures
     const unhurriedMs = isUrgent ? 0 : Math.min((backoffFrom - since) / 4, maxUnhurriedMs)
     return Math.max(0, backoffFrom + Math.max(backoffMs, unhurriedMs) - now())
@@ -75,9 +76,9 @@ export class BrokerSockets {
   create(owner: Sender): Socket {
     const count = (this.failures?.count ?? 0) + 1
     if (this.failures) this.failures.backoffFrom = now()
-    const socket = new Socket(this.endpoint, owner, this.inBackground, this.closeSpare)
+    const socket = new Socket(this.client, this.address, owner, this.closeSpare)
     this.sockets.add(socket)
-    this.inBackground(() =>
+    this.client.inBackground(() =>
       socket.opened
         .then(
           () => this.succeeded(),
@@ -89,7 +90,7 @@ export class BrokerSockets {
   }
 
   private succeeded(): void {
-    if (this.failures && kindOf(this.failures.error) === 'denied') this.reporter?.forget('authentication-failed')
+    if (this.failures && kindOf(this.failures.error) === 'denied') this.client.reporter?.forget('authentication-failed')
     this.failures = undefined
   }
 
@@ -98,8 +99,8 @@ export class BrokerSockets {
     const since = this.failures?.since ?? socket.createdAt
     const backoffFrom = this.failures?.backoffFrom ?? socket.createdAt
     this.failures = { count, error, since, backoffFrom, backoffMs: backoffMs(count) }
-    if (this.reporter && kindOf(error) === 'denied')
-      this.reporter.warnOnce(
+    if (kindOf(error) === 'denied' && !socket.owner.options.isForService)
+      this.client.reporter?.warnOnce(
         'authentication-failed',
         { error: describeError(error) },
         `Authentication fails on new connections (${describeError(error)}); the consumer goes on for as long as its open ones are enough`,

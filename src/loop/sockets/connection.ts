@@ -1,12 +1,11 @@
 import { keyOf } from '../../cluster/cluster'
 import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from '../../cluster/connection'
-import type { KafkaJSCluster } from '../../kafkajs/internals'
-import type { Reporter } from '../../report/reporter'
-import type { InBackground } from '../../support/background'
+import type { Address } from '../../cluster/requests'
 import { now } from '../../support/timing'
 import { BrokerSockets } from './broker-sockets'
-import { silenceWatches } from './silent-connections'
-import { type BuildPool, closed, type Socket } from './socket'
+import type { Client } from './client'
+import type { Socket } from './socket'
+import { closed } from './wire'
 import { WrongBrokerSeries } from './wrong-broker'
 
 /** How long a request waits for its own socket to open before it borrows one: kafkajs' default `connectionTimeout`. */
@@ -14,32 +13,28 @@ const borrowAfterMs = 1000
 /** How long an `isolated` request waits for its own socket to open, if the broker responds on other sockets. */
 const giveUpAfterMs = 5000
 
-/**
- * Creates connections that use the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation
- * events. The last socket to each broker stays open until `disconnect()`.
- *
- * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
- */
-export function connectionsOf(
-  cluster: KafkaJSCluster,
-  buildPool: BuildPool,
-  sessionMs: () => number,
-  inBackground: InBackground,
-  reporter?: Reporter,
-) {
-  const watchSilence = silenceWatches(sessionMs, inBackground)
-  const brokers = new Map<string, BrokerSockets>()
-  const connect: Connect = (address, options = {}) => {
+/** All sockets of one client. The last socket to each broker stays open until `disconnect()`. */
+export class Sockets {
+  private readonly brokers = new Map<string, BrokerSockets>()
+
+  constructor(readonly client: Client) {}
+
+  readonly connect: Connect = (address, options = {}) => {
+    const { brokers } = this
     for (const [key, sockets] of brokers) if (sockets.isUnused) brokers.delete(key)
-    const key = address ? keyOf(address) : 'bootstrap'
-    if (!brokers.has(key))
-      brokers.set(key, new BrokerSockets({ cluster, address, buildPool, watchSilence }, inBackground, reporter))
+    const key = keyOf(address)
+    if (!brokers.has(key)) brokers.set(key, new BrokerSockets(this.client, address))
     return new BrokerConnection(brokers.get(key)!, options)
   }
-  const disconnect = () => {
-    for (const sockets of brokers.values()) sockets.disconnect()
+
+  /** A broker to which a socket is open, if there is one. */
+  get connected(): { address: Address | null } | undefined {
+    return [...this.brokers.values()].find(({ open }) => open.length > 0)
   }
-  return { connect, disconnect }
+
+  disconnect(): void {
+    for (const sockets of this.brokers.values()) sockets.disconnect()
+  }
 }
 
 /**
@@ -89,7 +84,7 @@ class BrokerConnection implements Connection {
   close(): void {
     this.isClosed = true
     this.opening?.close()
-    this.own?.release()
+    if (this.own) this.own.isReleased = true
     this.sockets.abandon(this)
   }
 
@@ -157,7 +152,7 @@ class BrokerConnection implements Connection {
     const socket = (this.opening = this.sockets.create(this))
     socket.opened.then(
       () => {
-        this.own?.release()
+        if (this.own) this.own.isReleased = true
         this.own = socket
         this.opening = undefined
       },

@@ -6,29 +6,70 @@ const ids = [0, 1, 2, 3]
 const bodyOf = (id: number) => Buffer.from(Array.from({ length: 20 + id }, (_, i) => i + id))
 const stream = Buffer.concat(ids.flatMap(id => [Buffer.from([0, 0, 0, 24 + id, 0, 0, 0, id]), bodyOf(id)]))
 
+type Feed = (frames: ResponseFrames, bytes: Buffer) => void
+
+const feeds: Record<string, Feed> = {
+  'in chunks': (frames, bytes) => frames.add(bytes),
+  /** As Node does with `onread`: it asks for a buffer after each read, and fills as much of it as it can. */
+  'into its own buffers'({ onread }, bytes) {
+    for (let at = 0; at < bytes.length; ) {
+      const target = (onread.buffer as () => Buffer)()
+      const count = bytes.copy(target, 0, at)
+      at += count
+      onread.callback(count, target)
+    }
+  },
+}
+
 /** Returns the responses that are found in `stream`, if the socket cuts it at these places. */
-function responsesOf(cuts: number[]) {
-  const responses: { id: number; size: number; body: Buffer[] }[] = []
-  const frames = new ResponseFrames((id, size, body) => responses.push({ id, size, body }))
-  for (const [i, from] of [0, ...cuts].entries()) frames.add(stream.subarray(from, cuts[i]))
+function responsesOf(cuts: number[], feed: Feed) {
+  const responses: { id: number; size: number; body: Buffer; pieces: Buffer[] }[] = []
+  const note = (id: number, size: number, pieces: Buffer[]) =>
+    responses.push({ id, size, body: Buffer.concat(pieces), pieces })
+  const [frames, other] = [
+    new ResponseFrames(() => {}, note),
+    new ResponseFrames(
+      () => {},
+      () => {},
+    ),
+  ]
+  for (const [i, from] of [0, ...cuts].entries()) {
+    feed(frames, stream.subarray(from, cuts[i]))
+    // Another socket reads in between.
+    feed(other, stream)
+  }
   return responses
 }
 
-test('responses are whole and in order wherever the socket cuts them', () =>
+test.each(Object.entries(feeds))('responses that are read %s are whole and in order wherever they are cut', (_, feed) =>
   fc.assert(
     fc.property(
       fc.uniqueArray(fc.integer({ min: 1, max: stream.length - 1 }), { maxLength: 30, size: 'max' }),
       cuts => {
-        const responses = responsesOf(cuts.sort((a, b) => a - b))
-        expect(responses.map(each => ({ ...each, body: Buffer.concat(each.body) }))).toEqual(
-          ids.map(id => ({ id, size: 24 + id, body: bodyOf(id) })),
-        )
+        const sorted = cuts.sort((a, b) => a - b)
+        expect(responsesOf(sorted, feed)).toMatchObject(ids.map(id => ({ id, size: 24 + id, body: bodyOf(id) })))
       },
     ),
     { numRuns: 300 },
-  ))
+  ),
+)
 
-test('the pieces of a response are not copied', () => {
-  const pieces = responsesOf([10, 20])[0]!.body
+test('the chunks of a response are not copied', () => {
+  const { pieces } = responsesOf([10, 20], feeds['in chunks']!)[0]!
   expect(pieces.map(({ byteOffset }) => byteOffset - stream.byteOffset)).toEqual([8, 10, 20])
+})
+
+test('responses that take several reads use the same memory, in one piece each', () => {
+  const [first, second] = responsesOf([10, 20, 40], feeds['into its own buffers']!)
+  expect([first!.pieces.length, second!.pieces.length]).toEqual([1, 1])
+  expect(second!.pieces[0]!.buffer).toBe(first!.pieces[0]!.buffer)
+})
+
+test('no memory is reserved for the size that a port of HTTP seems to announce', () => {
+  const frames = new ResponseFrames(
+    () => {},
+    () => {},
+  )
+  feeds['into its own buffers']!(frames, Buffer.from('HTTP/1.1 400 Bad Request'))
+  expect((frames.onread.buffer as () => Buffer)().length).toBeLessThan(2 ** 20)
 })

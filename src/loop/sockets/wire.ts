@@ -1,126 +1,267 @@
-import type { KafkaJSConnection } from '../../kafkajs/internals'
+import { connectionClosed } from '../../cluster/failures'
 import { Writer } from '../../protocol/writer'
+import { Alarm } from '../../support/alarm'
+import { remove } from '../../support/lists'
 import { now } from '../../support/timing'
-import type { Api } from '../requests/own-requests'
-import { labelOf, type Queued, RequestQueue } from './request-queue'
+import type { Api, Call, Send, Versions } from '../requests/call'
+import { guardListeners } from '../run/events'
+import type { Client, Config } from './client'
+import type { Exchange, Sender } from './exchange'
 import { ResponseFrames } from './response-frames'
-import type { SilenceWatch } from './silent-connections'
+import { ResponseWatch } from './response-watch'
+import { askVersions, authenticate } from './sign-in'
+import { Stream } from './stream'
 
 /** SaslHandshake, ApiVersions and SaslAuthenticate. */
-const beforeAuthentication: readonly number[] = [17, 18, 36]
+const signInKeys: readonly number[] = [17, 18, 36]
 const sizeBytes = 4
 /** Each request is written at once and then copied, so all share one writer. */
 const writer = new Writer()
 
-/** How to write one type of request in one version, and how to read its response. */
-export interface Format<Content, Decoded extends object> {
-  readonly api: Api
-  /** The texts of kafkajs' debug lines; see `linesOf`. */
-  readonly lines: { readonly request: string; readonly response: string }
-  write(writer: Writer, content: Content, version: number): void
-  decode(body: readonly Buffer[], version: number): Decoded | Promise<Decoded>
-  /** Turns error codes into errors. */
-  parse(decoded: Decoded): unknown
-}
+const labelOf = ({ apiName, apiKey, apiVersion }: Api) => `${apiName}(key: ${apiKey}, version: ${apiVersion})`
+export const closed = (): Error => connectionClosed('The connection was closed')
 
-export const linesOf = (api: Api) => ({ request: `Request ${labelOf(api)}`, response: `Response ${labelOf(api)}` })
-
-interface Exchange extends Queued {
-  readonly format: Format<unknown, object>
-  resolve(response: unknown): void
+interface Listener {
+  answered(): void
+  /** Gets the error of a response, before the sender does. */
+  refused(error: unknown): void
+  /** Called if the wire has closed by itself. */
+  broken(wasIdle: boolean): void
 }
 
 /**
- * Exchanges the requests and responses of one of this package's sockets. kafkajs' connection still opens the socket,
- * authenticates, and notices its end. But its `send()` takes a dozen promises and three new buffers for each request,
- * which would be much of a consumer's CPU time at low traffic.
+ * Exchanges the requests and responses of one socket, in order. It never reconnects, so that no half-read response can
+ * survive a failure. Like kafkajs' connection it follows `maxInFlightRequests`, holds requests back while the client
+ * exceeds a quota or renews its SASL session, and has the same events and debug lines.
  */
 export class Wire {
-  private readonly queue: RequestQueue<Exchange>
-  private readonly frames = new ResponseFrames((id, size, body) => this.queue.received(id, size, body))
+  /** Both lists have the oldest request first. */
+  readonly inFlight: Exchange[] = []
+  readonly unsent: Exchange[] = []
+  versions: Versions = {}
+  isOpening = true
+  isClosed = false
+  throttledUntil = Number.NEGATIVE_INFINITY
+  private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.received.bind(this))
+  private readonly stream: Stream
+  private readonly watch: ResponseWatch
+  private readonly alarm = new Alarm(time => this.sendUnsent(time))
+  private nextId = 0
+  private renewAt = Number.POSITIVE_INFINITY
+  private isRenewing = false
+  /** The size of the queue in the last REQUEST_QUEUE_SIZE event. */
+  private queueSize = 0
 
-  /** @param isOpening whether the socket is still being opened. Its owner then reports the errors. */
   constructor(
-    private readonly connection: KafkaJSConnection,
-    silence: SilenceWatch,
-    private readonly isOpening: () => boolean,
+    private readonly client: Client,
+    readonly config: Config,
+    private readonly owner: Sender,
+    private readonly listener: Listener,
   ) {
-    this.queue = new RequestQueue(connection, silence, (exchange, size, body) => this.read(exchange, size, body))
-    const processData = connection.processData.bind(connection)
-    // Before Kafka 1.0, the messages of SASL are no requests, and kafkajs has to read them.
-    connection.processData = data => (connection.authHandlers ? processData(data) : this.frames.add(data))
-    connection.send = this.sendEncoded
+    this.stream = new Stream(client, config, this.frames, error => this.break(error))
+    this.watch = new ResponseWatch(this, config, client.patience, client.inBackground)
   }
 
-  /** Sends a request that kafkajs encodes and decodes. */
-  private readonly sendEncoded: KafkaJSConnection['send'] = async protocol => {
-    const { request, response, requestTimeout, logResponseError = true } = protocol
-    const { broker, clientId, logger } = this.connection
-    const lines = linesOf(request)
-    const logged = (error: Error) => {
-      const level = logResponseError && !this.isOpening() ? 'error' : 'debug'
-      logger?.[level](lines.response, { broker, clientId, error: error.message })
-      throw error
-    }
-    const format: Format<Buffer, object> = {
-      api: request,
-      lines,
-      write: (writer, bytes) => writer.raw(bytes),
-      decode: body => (response.decode(Buffer.concat(body)) as Promise<object>).catch(logged),
-      parse: decoded => response.parse(decoded).catch(logged),
-    }
-    return this.send(format, (await request.encode()).buffer, requestTimeout)
+  async open(): Promise<void> {
+    await this.stream.open()
+    this.versions = await askVersions(this.client, this.config, this.sendForOwner)
+    await this.signIn()
+    if (this.isClosed) throw closed()
+    this.isOpening = false
   }
 
-  /** @param waitMs for how long the broker may hold the response back, if that is known */
-  send<Content, Decoded extends object>(format: Format<Content, Decoded>, content: Content, waitMs = 0) {
-    const { connection } = this
-    if (!connection.sasl || beforeAuthentication.includes(format.api.apiKey) || connection.isAuthenticated())
-      return this.exchange(format, content, waitMs)
-    return connection.authenticate().then(() => this.exchange(format, content, waitMs))
-  }
-
-  private exchange(format: Exchange['format'], content: unknown, waitMs: number): Promise<unknown> {
+  send<Response>(call: Call<object, Response>, sender: Sender, blocks: boolean): Promise<Response> {
     return new Promise((resolve, reject) => {
-      const { connection } = this
-      const { broker, clientId, logger } = connection
-      const { api } = format
-      connection.failIfNotConnected()
-      const correlationId = connection.nextCorrelationId()
-      writer.clear()
-      writer.int32(0)
-      writer.int16(api.apiKey)
-      writer.int16(api.apiVersion)
-      writer.int32(correlationId)
-      writer.nullableString(clientId)
-      format.write(writer, content, api.apiVersion)
-      const frame = Buffer.allocUnsafe(writer.length)
-      writer.copyTo(frame)
-      frame.writeInt32BE(frame.length - sizeBytes)
-      logger?.debug(format.lines.request, { broker, clientId, correlationId, expectResponse: true, size: frame.length })
-      this.queue.add({ api, format, correlationId, frame, waitMs, createdAt: now(), sentAt: 0, resolve, reject })
+      const { api, body, isBare } = call
+      const correlationId = isBare ? -1 : this.nextId++ & 0x7fffffff
+      const frame = typeof body === 'function' ? this.frameOf(api, correlationId, body) : null
+      const times = { createdAt: now(), sentAt: 0 }
+      const request: Exchange = {
+        call,
+        isAwaited: true,
+        sender,
+        blocks,
+        correlationId,
+        frame,
+        ...times,
+        resolve,
+        reject,
+      }
+      if (this.isClosed) reject(connectionClosed('Not connected'))
+      // While the session is renewed, the other requests wait.
+      else if (signInKeys.includes(api.apiKey)) this.unsent.unshift(request)
+      else this.unsent.push(request)
+      if (typeof body === 'function') return this.sendUnsent(times.createdAt)
+      body
+        .then(bytes => (request.frame = isBare ? bytes : this.frameOf(api, correlationId, () => writer.raw(bytes))))
+        .catch(error => {
+          remove(this.unsent, request)
+          reject(error)
+        })
+        .then(() => this.client.inBackground(() => this.sendUnsent(now())))
     })
   }
 
-  private read(exchange: Exchange, size: number, body: readonly Buffer[]): void {
-    try {
-      const decoded = exchange.format.decode(body, exchange.api.apiVersion)
-      exchange.resolve(
-        'then' in decoded
-          ? decoded.then(each => this.parse(exchange, size, each))
-          : this.parse(exchange, size, decoded),
-      )
-    } catch (error) {
-      exchange.reject(error)
+  /** Rejects the requests of one connection without waiting for their responses. Other connections' requests go on. */
+  abandon(sender: Sender): void {
+    const requests = [...this.inFlight, ...this.unsent].filter(each => each.sender === sender && each.isAwaited)
+    if (this.watch.isOverdue) this.emitTimeouts(requests)
+    for (const request of requests) {
+      request.isAwaited = false
+      request.reject(closed())
     }
   }
 
-  private parse({ api, format, correlationId }: Exchange, size: number, decoded: object): unknown {
-    const { broker, clientId, logger, shouldLogFetchBuffer } = this.connection
-    const { clientSideThrottleTime = 0 } = decoded as { clientSideThrottleTime?: number }
-    if (clientSideThrottleTime > 0) this.queue.throttle(clientSideThrottleTime)
-    const data = api.apiName === 'Fetch' && !shouldLogFetchBuffer ? '[filtered]' : decoded
-    logger?.debug(format.lines.response, { broker, clientId, correlationId, size, data })
-    return format.parse(decoded)
+  close(error: unknown): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    this.alarm.clear()
+    this.watch.close()
+    this.stream.close(error)
+    for (const { reject } of [...this.inFlight.splice(0), ...this.unsent.splice(0)]) reject(error)
+    this.noteQueueSize(0)
+  }
+
+  timedOut(request: Exchange): void {
+    const { KafkaJSRequestTimeoutError } = this.client.modules.errors
+    this.emitTimeouts(this.inFlight)
+    this.break(
+      new KafkaJSRequestTimeoutError(`Request ${labelOf(request.call.api)} timed out`, this.payloadOf(request)),
+    )
+  }
+
+  fellSilent(forMs: number): void {
+    this.emitTimeouts(this.inFlight)
+    this.stream.fail(Object.assign(new Error(`no response for ${Math.round(forMs / 1000)} s`), { code: 'ETIMEDOUT' }))
+  }
+
+  private break(error: unknown): void {
+    const wasIdle = this.inFlight.length + this.unsent.length === 0
+    this.close(error)
+    this.listener.broken(wasIdle)
+  }
+
+  private readonly sendForOwner: Send = call => this.send(call, this.owner, false)
+
+  private async signIn(): Promise<void> {
+    this.isRenewing = true
+    this.renewAt = await authenticate(this.client, this.config, this, this.sendForOwner)
+    this.isRenewing = false
+    this.sendUnsent(now())
+  }
+
+  private frameOf(api: Api, correlationId: number, writeBody: (writer: Writer) => void): Buffer {
+    const { broker, clientId, logger } = this.config
+    writer.clear()
+    writer.int32(0)
+    writer.int16(api.apiKey)
+    writer.int16(api.apiVersion)
+    writer.int32(correlationId)
+    writer.nullableString(clientId)
+    writeBody(writer)
+    const frame = Buffer.allocUnsafe(writer.length)
+    writer.copyTo(frame)
+    frame.writeInt32BE(frame.length - sizeBytes)
+    logger.debug(`Request ${labelOf(api)}`, {
+      broker,
+      clientId,
+      correlationId,
+      expectResponse: true,
+      size: frame.length,
+    })
+    return frame
+  }
+
+  private sendUnsent(time: number): void {
+    const { unsent } = this
+    while (unsent[0]?.frame && !this.isFull(time) && this.isSignedInFor(unsent[0], time)) {
+      const request = unsent.shift()!
+      request.sentAt = time
+      this.inFlight.push(request)
+      this.watch.sent(request)
+      this.frames.hasCorrelationIds = !request.call.isBare
+      this.stream.write(request.frame!)
+      if (this.queueSize > 0) this.noteQueueSize(unsent.length)
+    }
+    if (unsent.length > 0 && this.isFull(time)) this.noteQueueSize(unsent.length)
+  }
+
+  private isFull(time: number): boolean {
+    const { maxInFlightRequests: max } = this.config.requestQueue
+    if (time < this.throttledUntil) this.alarm.ringBy(this.throttledUntil)
+    return time < this.throttledUntil || (max != null && this.inFlight.length >= max)
+  }
+
+  /** Renews the SASL session if it is about to end. */
+  private isSignedInFor({ call }: Exchange, time: number): boolean {
+    if (time < this.renewAt || signInKeys.includes(call.api.apiKey)) return true
+    if (!this.isRenewing) this.signIn().catch(error => this.break(error))
+    return false
+  }
+
+  private received(correlationId: number, size: number, body: readonly Buffer[]): void {
+    const { broker, clientId, logger } = this.config
+    const request = this.inFlight.find(each => each.correlationId === correlationId)
+    if (!request)
+      return void (this.isClosed || logger.warn('Response without match', { broker, clientId, correlationId }))
+    const time = now()
+    remove(this.inFlight, request)
+    this.watch.answered(request, time)
+    const failed = (error: unknown) => {
+      logger.debug(`Response ${labelOf(request.call.api)}`, { broker, clientId, error: (error as Error)?.message })
+      this.listener.refused(error)
+      request.reject(error)
+    }
+    try {
+      const parse = (decoded: object) => this.parse(request, size, decoded)
+      const decoded = request.call.decode(body, request.call.api.apiVersion)
+      if ('then' in decoded) decoded.then(parse).then(request.resolve, failed)
+      else request.resolve(parse(decoded))
+    } catch (error) {
+      failed(error)
+    }
+    this.sendUnsent(time)
+    this.listener.answered()
+    if (this.config.requestQueue.instrumentationEmitter?.emitter?.listenerCount('network.request'))
+      this.emit('network.request', { ...this.payloadOf(request), size, duration: time - request.sentAt })
+  }
+
+  private parse({ call, correlationId }: Exchange, size: number, decoded: object): unknown {
+    const { broker, clientId, logger, shouldLogFetchBuffer } = this.config
+    const { clientSideThrottleTime: throttleMs = 0 } = decoded as { clientSideThrottleTime?: number }
+    // The client exceeds a quota, and has to hold its requests back (KIP-219).
+    if (throttleMs > 0) {
+      logger.debug(`Client side throttling in effect for ${throttleMs}ms`)
+      this.throttledUntil = Math.max(this.throttledUntil, now() + throttleMs)
+    }
+    const isHidden = call.isBare || (call.api.apiName === 'Fetch' && !shouldLogFetchBuffer)
+    const data = isHidden ? '[filtered]' : decoded
+    logger.debug(`Response ${labelOf(call.api)}`, { broker, clientId, correlationId, size, data })
+    return call.parse ? call.parse(decoded) : decoded
+  }
+
+  private payloadOf({ call, correlationId, createdAt, sentAt }: Exchange) {
+    const { broker, clientId } = this.config
+    const { apiName, apiKey, apiVersion } = call.api
+    const toDate = Date.now() - now()
+    const times = { createdAt: createdAt + toDate, sentAt: sentAt + toDate, pendingDuration: sentAt - createdAt }
+    return { broker, clientId, correlationId, ...times, apiName, apiKey, apiVersion }
+  }
+
+  private emitTimeouts(requests: readonly Exchange[]): void {
+    for (const each of requests)
+      if (each.isAwaited && this.inFlight.includes(each)) this.emit('network.request_timeout', this.payloadOf(each))
+  }
+
+  private noteQueueSize(queueSize: number): void {
+    if (queueSize === this.queueSize) return
+    const { broker, clientId } = this.config
+    this.queueSize = queueSize
+    this.emit('network.request_queue_size', { broker, clientId, queueSize })
+  }
+
+  private emit(event: string, payload: object): void {
+    const { reporter } = this.client
+    if (reporter) guardListeners(reporter, () => this.config.requestQueue.instrumentationEmitter?.emit(event, payload))
   }
 }

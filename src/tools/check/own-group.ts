@@ -1,14 +1,8 @@
 /** Makes sure that `check` joins and deletes no group that somebody needs. */
 import { typeOf } from '../../cluster/failures'
-import type { Broker } from '../../cluster/requests'
 import { now } from '../../support/timing'
 import type { GroupConnection } from '../cluster/connection'
 import { describeWhenStable } from '../cluster/live-group'
-
-/** Adds DeleteGroups to the `Broker` type. kafkajs' broker has that method, but consumers never call it. */
-interface DeletingBroker extends Broker {
-  deleteGroups(groupIds: string[]): Promise<{ results: { error?: unknown }[] }>
-}
 
 /** The time between two attempts to delete the group. */
 const retryMs = 250
@@ -54,7 +48,7 @@ export async function deleteGroup({ coordinator, settings: { groupId } }: GroupC
   while (true) {
     try {
       return await coordinator.sendWithRetries(async broker => {
-        const { results } = await (broker as DeletingBroker).deleteGroups([groupId])
+        const { results } = await broker.deleteGroups([groupId])
         if (results[0]?.error) throw results[0].error
       })
     } catch (error) {

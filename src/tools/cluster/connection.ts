@@ -3,8 +3,8 @@ import { Cluster } from '../../cluster/cluster'
 import { kindOf } from '../../cluster/failures'
 import type { KafkaJSCluster } from '../../kafkajs/internals'
 import { Coordinator } from '../../loop/group/coordinator'
-import { patchCluster, patchPools, workaroundsFor } from '../../loop/patches'
-import { connectionsOf } from '../../loop/sockets/connection'
+import { Client } from '../../loop/sockets/client'
+import { Sockets } from '../../loop/sockets/connection'
 import { unguarded } from '../../support/background'
 import { within } from '../../support/timing'
 import { CommandError } from '../command'
@@ -25,18 +25,11 @@ export class GroupConnection {
 
   /** @throws CommandError if the kafkajs package is not installed. */
   constructor(readonly settings: ConnectionSettings) {
-    const kafkajs = clusterOf(settings)
-    const workarounds = workaroundsFor(kafkajs)
-    // `connectionsOf` closes a connection that is silent for a third of the session timeout. A tool has no session, so
-    // it passes half of `--timeout`. A hung broker is then dropped after a sixth, which leaves time for the others.
-    const connections = connectionsOf(
-      kafkajs,
-      patchPools(kafkajs, workarounds),
-      () => settings.timeoutMs / 2,
-      unguarded,
-    )
-    patchCluster(kafkajs, workarounds, connections)
-    this.cluster = new Cluster(connections.connect, settings.timeoutMs)
+    // A socket is closed if it is silent for a third of the session timeout. A tool has no session, so it passes half
+    // of `--timeout`. A hung broker is then dropped after a sixth, which leaves time for the others.
+    const sessionMs = () => settings.timeoutMs / 2
+    const client = new Client(clusterOf(settings), { sessionMs, isRunning: () => false, inBackground: unguarded })
+    this.cluster = new Cluster(new Sockets(client).connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])
     this.coordinator = new Coordinator(this.cluster, settings.groupId, unguarded)
     this.coordinator.open(null)

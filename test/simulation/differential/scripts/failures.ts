@@ -69,8 +69,7 @@ function refuses(subject: string, what: keyof Testbed['cluster']['refusals'], er
 
 /**
  * Builds a test in which `count` calls of describeGroup() must succeed after `disturb`, and leave no connection open.
- * It never calls run(), so that describeGroup() uses kafkajs' own connections instead of the package's. Only kafkajs'
- * connections reopen their socket after a failure, and that reconnect is what the test exercises.
+ * It never calls run(), so that describeGroup() cannot use the member's connection to the coordinator.
  */
 function describes(count: number, disturb: Disturb): Script {
   return async testbed => {

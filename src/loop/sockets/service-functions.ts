@@ -1,6 +1,5 @@
 import { connectionClosed } from '../../cluster/failures'
 import type { KafkaJSConnection } from '../../kafkajs/internals'
-import type { Step } from '../../kafkajs/steps'
 import type { Reporter } from '../../report/reporter'
 import { describeError } from '../../support/errors'
 import { now, timers } from '../../support/timing'
@@ -10,6 +9,7 @@ const usualLimitMs = 10_000
 /** Matches kafkajs' errors for a function that has failed or returned nothing. Its other errors concern the broker. */
 const aboutTheService = /^Failed to connect: |Invalid OAuth bearer token/
 
+type Sasl = NonNullable<KafkaJSConnection['sasl']>
 type Name = 'brokers' | 'socketFactory' | 'sasl'
 
 /**
@@ -30,7 +30,7 @@ export class ServiceFunctions {
 
   constructor(
     private readonly isRunning: () => boolean,
-    private readonly reporter: Pick<Reporter, 'warn'>,
+    private readonly reporter: Pick<Reporter, 'warn'> | undefined,
   ) {}
 
   async call<Result>(name: Name, call: () => Promise<Result>): Promise<Result> {
@@ -40,8 +40,7 @@ export class ServiceFunctions {
     try {
       const result = await new Promise<Result>((resolve, reject) => {
         const giveUp = () => this.isRunning() && reject(new Error(`no result after ${Math.round(limitMs / 1000)} s`))
-        // `socketFactory` needs no timer, because kafkajs' `connectionTimeout` already limits it.
-        if (name !== 'socketFactory') timer = timers.setTimeout(giveUp, limitMs).unref()
+        timer = timers.setTimeout(giveUp, limitMs).unref()
         void call()
           .then(resolve, reject)
           .finally(() => (this.limitsMs[name] = 2 * (now() - startedAt)))
@@ -55,7 +54,7 @@ export class ServiceFunctions {
       const text = `The function for the kafkajs option "${name}" has failed (${describeError(error)})`
       // If a later call has succeeded, this failure belongs to an outage that is over, and is not logged.
       if (!this.failing.has(name) && startedAt >= this.succeededAt[name]) {
-        this.reporter.warn('cannot-connect', { option: name }, `${text}; retrying`)
+        this.reporter?.warn('cannot-connect', { option: name }, `${text}; retrying`)
         this.failing.add(name)
       }
       throw connectionClosed(text)
@@ -64,20 +63,17 @@ export class ServiceFunctions {
     }
   }
 
-  readonly connect: Step<KafkaJSConnection['connect']> = connect => this.call('socketFactory', connect)
-
-  guardSasl(connection: Pick<KafkaJSConnection, 'sasl'>): void {
-    const { sasl } = connection
-    if (!sasl) return
+  /** Returns the `sasl` option for one authentication, with a guarded provider. */
+  guardSasl(sasl: Sasl): Sasl {
     // The application may change the password in its `sasl` object later, so the object is proxied instead of copied.
-    // kafkajs also writes its built-in provider to `connection.sasl`. That write goes to `written`, because the
-    // application's object may be frozen.
-    const written: typeof sasl = {}
+    // kafkajs also writes its built-in provider to it. That write goes to `written`, because the application's
+    // object may be frozen.
+    const written: Sasl = {}
     const provider = () => written.authenticationProvider ?? sasl.authenticationProvider
     const guarded = (place: unknown) => ({
       authenticate: () => this.call('sasl', async () => provider()?.call(sasl, place).authenticate()),
     })
-    connection.sasl = new Proxy(written, {
+    return new Proxy(written, {
       get: (_, key) => (key === 'authenticationProvider' ? provider() && guarded : Reflect.get(sasl, key)),
     })
   }

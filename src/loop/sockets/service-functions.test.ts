@@ -1,13 +1,8 @@
 import { expect, test } from '@jest/globals'
 import { kindOf } from '../../cluster/failures'
-import type { KafkaJSConnection } from '../../kafkajs/internals'
 import { ServiceFunctions } from './service-functions'
 
-function guarded(sasl: object) {
-  const connection: Pick<KafkaJSConnection, 'sasl'> = { sasl }
-  new ServiceFunctions(() => true, { warn() {} }).guardSasl(connection)
-  return connection.sasl!
-}
+const guarded = (sasl: object) => new ServiceFunctions(() => true, { warn() {} }).guardSasl(sasl)
 
 test('a password that a service renews in its own object is used for the next connection', () => {
   const sasl = { mechanism: 'plain', username: 'orders', password: 'old' }

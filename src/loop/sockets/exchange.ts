@@ -1,0 +1,26 @@
+import type { ConnectionOptions } from '../../cluster/connection'
+import type { Call } from '../requests/call'
+import type { WrongBrokerSeries } from './wrong-broker'
+
+/** The connection for which a request is sent. */
+export interface Sender {
+  readonly options: ConnectionOptions
+  readonly wrongBroker: WrongBrokerSeries
+}
+
+/** A request, from its call until its response. Times are by `now()`. */
+export interface Exchange {
+  readonly call: Call<object, unknown>
+  /** If false, the sender has abandoned the request. */
+  isAwaited: boolean
+  readonly sender: Sender
+  /** Whether the broker may delay the response, which also delays the responses to all later requests. */
+  readonly blocks: boolean
+  readonly correlationId: number
+  /** Null while kafkajs encodes the request. */
+  frame: Buffer | null
+  readonly createdAt: number
+  sentAt: number
+  resolve(response: unknown): void
+  reject(error: unknown): void
+}

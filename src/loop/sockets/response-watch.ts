@@ -1,0 +1,208 @@
+import type { KafkaJSConnection } from '../../kafkajs/internals'
+import { Alarm } from '../../support/alarm'
+import type { InBackground } from '../../support/background'
+import { maxDelayMs, now, timers } from '../../support/timing'
+import type { Exchange } from './exchange'
+
+/** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
+const silenceMs = 5000
+/**
+ * The response timeout while an OffsetCommit is in flight. It exceeds the 5 s for which a coordinator may wait for its
+ * replicas (offsets.commit.timeout.ms). If the connection were closed sooner, the abandoned commit could still be
+ * stored, and overwrite a newer commit that was sent on the next connection.
+ */
+const commitMs = 6000
+/** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
+const rememberMs = 30_000
+/** A request that its sender abandons after this much silence counts as timed out. No sender gives up sooner. */
+const overdueMs = 2000
+const never = Number.POSITIVE_INFINITY
+
+/**
+ * The raised response timeouts of one slow but live broker, so that its connections are not closed again and again. A
+ * timeout is stored for each API (Fetch, Metadata, ...) that was slow, and the longest one applies to all requests.
+ */
+class LearnedTimeouts {
+  private readonly byApi = new Map<string, { ms: number; expiresAt: number; isGuess: boolean }>()
+
+  longestAt(time: number): number {
+    let longest = 0
+    for (const { ms, expiresAt } of this.byApi.values()) if (time < expiresAt) longest = Math.max(longest, ms)
+    return longest
+  }
+
+  /**
+   * Doubles the timeout. That is a guess, because it is not known whether the broker was slow or the connection dead.
+   */
+  timedOut(apiName: string, afterMs: number): void {
+    this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: true })
+  }
+
+  /**
+   * Sets the timeout to twice the time of a slow response. A quick response lowers the timeout only if the timeout was
+   * a guess, because a broker may be slow for only some requests.
+   */
+  responded(apiName: string, afterMs: number, usualMs: number): void {
+    if (2 * afterMs > usualMs || this.byApi.get(apiName)?.isGuess)
+      this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: false })
+  }
+}
+
+/** How long the brokers of one consumer may be silent. */
+export class Patience {
+  private readonly byBroker = new Map<string, LearnedTimeouts>()
+
+  /** @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown */
+  constructor(private readonly sessionMs: () => number) {}
+
+  get usualMs(): number {
+    return Math.min(silenceMs, this.sessionMs() / 3 || silenceMs)
+  }
+
+  learnedOf(broker: string): LearnedTimeouts {
+    const { byBroker } = this
+    if (byBroker.has(broker)) return byBroker.get(broker)!
+    // Forget a broker's timeouts only well after they have expired, because they still apply to requests sent earlier.
+    for (const [other, timeouts] of byBroker) if (timeouts.longestAt(now() - rememberMs) === 0) byBroker.delete(other)
+    return byBroker.set(broker, new LearnedTimeouts()).get(broker)!
+  }
+}
+
+/** One period of waiting for the first bytes of the oldest request's response. Times are by `now()`. */
+interface Silence {
+  readonly since: number
+  readonly limitMs: number
+  readonly dueAt: number
+  /** If the alarm rings after this, the process was blocked or suspended. */
+  readonly lateAt: number
+}
+
+/**
+ * JoinGroup and SyncGroup wait for other members, and SaslAuthenticate for an identity provider. `ServiceFunctions`
+ * limits the time to authenticate.
+ */
+const waitForOthers = ['JoinGroup', 'SyncGroup', 'SaslAuthenticate']
+
+/** For how long a healthy broker may hold a response back. */
+const mayWaitMs = ({ call, sender }: Exchange) =>
+  sender.options.isForService || waitForOthers.includes(call.api.apiName) ? maxDelayMs : (call.waitMs ?? 0)
+
+interface Watched {
+  /** Oldest first. A broker responds in the order of the requests, so only the oldest one's silence is timed. */
+  readonly inFlight: readonly Exchange[]
+  /** Until then the broker reads no further request, because the client exceeds a quota. */
+  readonly throttledUntil: number
+  timedOut(request: Exchange): void
+  fellSilent(forMs: number): void
+}
+
+/**
+ * Watches the requests in flight on one socket. As in kafkajs, each has to be answered within `requestTimeout`. But a
+ * socket that has died without being closed would hold its consumer up for that long. So it is given up as soon as a
+ * response is a few seconds overdue and no bytes arrive. The next request then opens a new socket.
+ */
+export class ResponseWatch {
+  /** Whether bytes have arrived in the present period of silence. */
+  hasHeard = false
+  private silence: Silence | undefined
+  private oldestSince = 0
+  /** When the process was last seen to be blocked. A request's duration then says nothing about the broker's speed. */
+  private blockedAt = Number.NEGATIVE_INFINITY
+  private readonly alarm = new Alarm(time => {
+    if (time < this.dueAt) this.alarm.ringBy(this.dueAt)
+    // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
+    else timers.setImmediate(() => this.inBackground(() => this.check(Math.max(time, now()))))
+  })
+
+  constructor(
+    private readonly wire: Watched,
+    private readonly config: Pick<KafkaJSConnection, 'broker' | 'requestQueue'>,
+    private readonly patience: Patience,
+    private readonly inBackground: InBackground,
+  ) {}
+
+  /** Whether the oldest response is so late that a sender who abandons its requests does it for that reason. */
+  get isOverdue(): boolean {
+    const { silence, hasHeard, wire } = this
+    return (
+      !!silence &&
+      !hasHeard &&
+      now() <= silence.lateAt &&
+      now() - silence.since - mayWaitMs(wire.inFlight[0]!) >= overdueMs
+    )
+  }
+
+  sent(request: Exchange): void {
+    if (!this.silence) this.watchOldest((this.oldestSince = request.sentAt))
+    this.alarm.ringBy(this.timesOutAt(request))
+  }
+
+  /** Called when the request has been taken off the list. */
+  answered(request: Exchange, time: number): void {
+    const afterMs = time - this.oldestSince - mayWaitMs(request)
+    if (time <= this.silence!.lateAt && this.blockedAt <= this.oldestSince)
+      this.learned.responded(request.call.api.apiName, afterMs, this.patience.usualMs)
+    this.watchOldest((this.oldestSince = time))
+  }
+
+  close(): void {
+    this.silence = undefined
+    this.alarm.clear()
+  }
+
+  private get learned(): LearnedTimeouts {
+    return this.patience.learnedOf(this.config.broker)
+  }
+
+  private get hasCommit(): boolean {
+    return this.wire.inFlight.some(({ call }) => call.api.apiName === 'OffsetCommit')
+  }
+
+  private get dueAt(): number {
+    const { silence, wire } = this
+    return wire.inFlight.reduce((at, each) => Math.min(at, this.timesOutAt(each)), silence?.dueAt ?? never)
+  }
+
+  private timesOutAt({ sentAt, call }: Exchange): number {
+    const { enforceRequestTimeout, requestTimeout } = this.config.requestQueue
+    const at = sentAt + Math.max(requestTimeout, call.waitMs ?? 0) + 1
+    return enforceRequestTimeout && !Number.isNaN(at) ? at : never
+  }
+
+  private watchOldest(since: number): void {
+    const oldest = this.wire.inFlight[0]
+    this.silence = undefined
+    this.hasHeard = false
+    if (!oldest) return
+    const limitMs = Math.max(
+      this.hasCommit ? commitMs : this.patience.usualMs,
+      this.learned.longestAt(this.oldestSince),
+    )
+    const dueAt = since + limitMs + mayWaitMs(oldest)
+    this.silence = { since, limitMs, dueAt, lateAt: dueAt + limitMs / 4 }
+    this.alarm.ringBy(dueAt)
+  }
+
+  private check(time: number): void {
+    const timedOut = this.wire.inFlight.find(each => this.timesOutAt(each) <= time)
+    if (timedOut) this.wire.timedOut(timedOut)
+    else if (this.silence && this.silence.dueAt <= time) this.checkSilence(this.silence, time)
+    this.alarm.ringBy(this.dueAt)
+  }
+
+  private checkSilence({ since, limitMs, lateAt }: Silence, time: number): void {
+    const oldest = this.wire.inFlight[0]!
+    const isLate = time > lateAt
+    if (isLate) this.blockedAt = time
+    const wasThrottled = this.wire.throttledUntil > time - limitMs - mayWaitMs(oldest)
+    // The timeout restarts if bytes have arrived, the broker has throttled this client, or the alarm rang very late.
+    // That means that this process was blocked or suspended, perhaps before it even sent the request.
+    if (this.hasHeard || wasThrottled || isLate) this.watchOldest(time)
+    // An OffsetCommit was sent during this silence, so the longer timeout `commitMs` applies.
+    else if (limitMs < commitMs && this.hasCommit) this.watchOldest(since)
+    else {
+      this.learned.timedOut(oldest.call.api.apiName, limitMs)
+      this.wire.fellSilent(limitMs)
+    }
+  }
+}
