@@ -1,5 +1,5 @@
 // The rules for added partitions, tried on four ways to keep offsets. None of these services may
-// repeat or skip more than with stock kafkajs. `--script '^four services' --each` prints the figures.
+// repeat or skip a record. `--script '^four services' --each` prints the figures.
 import { rebalanceEvents } from '../../driver/events'
 import type { RunOptions, Service } from '../../driver/service'
 import { after, at, range, sleep, topic } from '../helpers'
@@ -49,9 +49,9 @@ function podsOf(sim: Testbed, { service, loop }: Kind) {
 
 const stop = ({ process, consumer }: Service) => new Promise(done => process.run(() => done(consumer.disconnect())))
 
-function expectNoWorse(sim: Testbed) {
-  sim.check('repeated', sim.duplicates, (ours, stock) => ours <= stock)
-  sim.check('skipped', sim.unhandled, (ours, stock) => ours <= stock)
+function expectEachOnce(sim: Testbed) {
+  sim.check('repeated', sim.duplicates, 0)
+  sim.check('skipped', sim.unhandled, ours => ours === 0)
 }
 
 /** Records come only while the group is stable, so that the figures do not depend on the moment of a rebalance. */
@@ -80,7 +80,7 @@ const deployAfterGrowth =
     await burst(sim)
     await Promise.all(next.slice(count / 2).map(stop))
     await burst(sim)
-    expectNoWorse(sim)
+    expectEachOnce(sim)
   }
 
 /** Partition 3 stays quiet. While all pods are down, an operator sets partition 5 to "latest". */
@@ -98,7 +98,7 @@ const resetAfterGrowth =
     sim.recorder.add({ type: 'reset', topic, partition: 5, offset: sim.partition(5).end })
     await Promise.all(range(count).map(start))
     await burst(sim)
-    expectNoWorse(sim)
+    expectEachOnce(sim)
   }
 
 const scripts: Scripts = {}
