@@ -1,7 +1,14 @@
 import { type Cluster, keyOf } from '../../cluster/cluster'
 import { coordinatorTypes } from '../../cluster/codes'
 import type { Connection } from '../../cluster/connection'
-import { connectionClosed, isCoordinatorUnavailable, isHangUp, kindOf } from '../../cluster/failures'
+import {
+  backoffMs,
+  connectionClosed,
+  isCoordinatorUnavailable,
+  isHangUp,
+  isTransient,
+  kindOf,
+} from '../../cluster/failures'
 import type { Address, Broker } from '../../cluster/requests'
 import { OverdueWatch, whileOverdue } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
@@ -11,6 +18,13 @@ import { Condition, now } from '../../support/timing'
 export const coordinatorOverdueMs = 1000
 /** While a JoinGroup or SyncGroup is unanswered, a request at this interval checks that the coordinator is still up. */
 const livenessMs = 3000
+/** How long to wait for the response to an optional request (see `sendOptional`) before it counts as ignored. */
+const optionalMs = 2000
+/**
+ * For how long an optional request is retried. There has to be a limit, because a proxy that refuses the request may
+ * respond with the same errors as an unavailable coordinator.
+ */
+const optionalRetriesMs = 10_000
 
 type Request<Response> = (broker: Broker) => Promise<Response>
 
@@ -35,14 +49,20 @@ type Channels = Readonly<Record<Role, Channel> & { address: Address }>
  * rebalance need not open a socket first.
  */
 export class CoordinatorConnections {
-  /** True if the coordinator may have restarted or moved, and so reloaded the group. `noteProtocolsSent` clears it. */
+  /**
+   * True if the coordinator may have restarted or moved since this member last led a rebalance. Such a coordinator
+   * knows only the protocol that the group has chosen, and not the others that the members offer. So it would reject a
+   * stock kafkajs member until all members have joined again.
+   */
   mayHaveReloaded = false
   /** When a request last got an error such as NOT_COORDINATOR, by `now()`. */
   unavailableAt = Number.NEGATIVE_INFINITY
-  /** The error of the last failed request. */
+  /** The error of the last failed request, or null. The command-line tools print it when they time out. */
   lastFailure: unknown = null
-  isClosed = true
-  private instanceId: string | null = null
+  /** `group.instance.id` of a static member (KIP-345). */
+  instanceId: string | null = null
+  protected isClosed = true
+  private readonly closing = new Condition()
   private channels: Channels | null = null
   private readonly overdue = new OverdueWatch()
   private lookup: Promise<void> | null = null
@@ -53,14 +73,14 @@ export class CoordinatorConnections {
   private cut: Role | null = null
 
   constructor(
-    private readonly cluster: Pick<Cluster, 'connect' | 'sendToAny'>,
-    private readonly groupId: string,
+    private readonly cluster: Cluster,
+    readonly groupId: string,
     private readonly inBackground: InBackground,
   ) {}
 
-  /** The coordinator's address; undefined while it is not known. */
-  get address(): Address | undefined {
-    return this.channels?.address
+  /** The coordinator's host and port; empty while there is no connection. */
+  get address(): string {
+    return this.channels ? keyOf(this.channels.address) : ''
   }
 
   open(instanceId: string | null): void {
@@ -68,26 +88,57 @@ export class CoordinatorConnections {
     this.instanceId = instanceId
   }
 
-  suspectReload(): void {
-    this.mayHaveReloaded = true
-  }
-
-  /** Called when all members have sent their lists of protocols again, which restores what a reload has lost. */
-  noteProtocolsSent(): void {
-    this.mayHaveReloaded = false
-  }
-
   /** Closes both connections. The requests in flight are rejected, and so is every new one until `open()` is called. */
   close(): void {
     this.isClosed = true
     this.overdue.close()
     this.disconnect()
+    this.closing.notify()
   }
 
-  /** Sends a request on `main`, without retries. */
+  /** Sends a request on `main`, without retries. Looks the coordinator up first if needed. */
   send<Response>(request: Request<Response>): Promise<Response> {
     if (this.channels) return this.sendOn(this.channels, 'main', request)
     return this.find().then(channels => this.sendOn(channels, 'main', request))
+  }
+
+  /**
+   * Sends an optional request: one that stock kafkajs does not need, and that a broker or proxy may therefore not
+   * support. It uses another connection than commits and heartbeats, so that it cannot delay them (see
+   * `Cluster.sendOptional`). It is retried while the coordinator is unavailable, for up to `optionalRetriesMs`.
+   */
+  protected sendOptional<Response>(request: Request<Response>): Promise<Response> {
+    const deadline = now() + optionalRetriesMs
+    const send = async () => {
+      const { address } = this.channels ?? (await this.find())
+      return this.cluster.sendOptional(address, request, optionalMs)
+    }
+    return this.withRetries(send, error => {
+      const isUnavailable = kindOf(error) === 'unreachable' || isCoordinatorUnavailable(error)
+      if (isUnavailable) this.findAgain()
+      return isUnavailable && now() < deadline
+    })
+  }
+
+  /** Sends a request to the coordinator, and retries transient failures until `close()` is called. */
+  sendWithRetries<Response>(request: Request<Response>): Promise<Response> {
+    return this.withRetries(() => this.send(request), isTransient)
+  }
+
+  private async withRetries<Response>(send: () => Promise<Response>, mayRetry: (error: unknown) => boolean) {
+    for (let failures = 1; ; failures++) {
+      try {
+        return await send()
+      } catch (error) {
+        if (this.isClosed || !mayRetry(error)) throw error
+        await this.sleep(backoffMs(failures))
+      }
+    }
+  }
+
+  /** Waits for `ms`, or until `close()` is called. */
+  async sleep(ms: number): Promise<void> {
+    if (!this.isClosed) await this.closing.wait(ms)
   }
 
   /** Whether a heartbeat could be sent without waiting behind another heartbeat, a JoinGroup or a SyncGroup. */
@@ -100,7 +151,7 @@ export class CoordinatorConnections {
   }
 
   /** Sends a heartbeat on the connection that the previous heartbeat did not use, unless only the other is idle. */
-  async sendHeartbeat(request: Request<unknown>): Promise<unknown> {
+  protected async sendHeartbeat(request: Request<unknown>): Promise<unknown> {
     const channels = this.channels ?? (await this.find())
     const inTurn: Role[] = this.lastHeartbeatOn === 'main' ? ['join', 'main'] : ['main', 'join']
     const free = inTurn.filter(role => this.isFree(role))
@@ -117,7 +168,7 @@ export class CoordinatorConnections {
    *
    * @param repeatAfterMs returns how long to wait for this broker's response before sending the request again
    */
-  async sendInRound<Response>(request: Request<Response>, repeatAfterMs: (broker: Broker) => number) {
+  protected async sendUntilAnswered<Response>(request: Request<Response>, repeatAfterMs: (broker: Broker) => number) {
     const isFirst = !this.channels
     const channels = this.channels ?? (await this.find())
     // `main` is needed during the rebalance or right after it, so open its socket in parallel with that of `join`.
@@ -139,7 +190,7 @@ export class CoordinatorConnections {
     }
   }
 
-  /** Makes `sendInRound` send its request again. The old socket is closed only once a new socket is open. */
+  /** Makes `sendUntilAnswered` send its request again. The old socket is closed only once a new socket is open. */
   private async repeat(channels: Channels, round = this.round): Promise<void> {
     if (!round || round !== this.round || round.next) return
     round.next = this.connect(channels.address, 'join')
@@ -220,12 +271,12 @@ export class CoordinatorConnections {
    * Looks the coordinator up again in the background. Requests do not wait for this lookup, because it may need a new
    * socket while the connections to the coordinator still work.
    */
-  readonly findAgain = (): void => {
+  private readonly findAgain = (): void => {
     if (this.channels) this.find().catch(() => {})
   }
 
   /** Sends a FindCoordinator and replaces the connections if the coordinator has moved. Concurrent calls share it. */
-  async find(): Promise<Channels> {
+  private async find(): Promise<Channels> {
     if (!this.isClosed)
       await (this.lookup ??= this.cluster
         .sendToAny(this.ask)

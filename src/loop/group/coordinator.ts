@@ -1,13 +1,4 @@
-import { type Cluster, keyOf } from '../../cluster/cluster'
-import {
-  backoffMs,
-  isCoordinatorUnavailable,
-  isFenced,
-  isRebalancing,
-  isTransient,
-  kindOf,
-  retriableError,
-} from '../../cluster/failures'
+import { isFenced, isRebalancing, retriableError } from '../../cluster/failures'
 import type {
   Broker,
   GroupConfig,
@@ -19,25 +10,19 @@ import type {
   MetadataResponse,
 } from '../../cluster/requests'
 import { isOfInstance } from '../../protocol/member-ids'
-import type { InBackground } from '../../support/background'
 import { StickyAssignorError } from '../../support/errors'
-import { Condition, maxDelayMs, now } from '../../support/timing'
+import { maxDelayMs, now } from '../../support/timing'
 import { CoordinatorConnections, disconnected } from './coordinator-connections'
 import { leaseOf } from './lease'
 
-/** How long to wait for the response to an optional request (see `sendOptional`) before it counts as ignored. */
-const optionalMs = 2000
-/**
- * For how long an optional request is retried. There has to be a limit, because a proxy that refuses the request may
- * respond with the same errors as an unavailable coordinator.
- */
-const optionalRetriesMs = 10_000
-
 /** Sends the requests of a member to the group coordinator. Holds this member's ids and generation. */
-export class Coordinator {
-  private readonly own = { memberId: '', generation: -1 }
-  /** `group.instance.id` of a static member (KIP-345). */
-  instanceId: string | null = null
+export class Coordinator extends CoordinatorConnections {
+  /** This member's id; empty if it has none. */
+  memberId = ''
+  /** The generation id from the last JoinGroup response; -1 while this consumer is not a member. */
+  generation = -1
+  /** The LeaveGroup in flight, if any. `memberId` is empty meanwhile, although the member may still be in the group. */
+  pendingLeave: Promise<void> | undefined
   /**
    * True from sending a JoinGroup until a JoinGroup succeeds. During that time, the coordinator may have put this
    * member into a generation that is newer than `generation`.
@@ -47,72 +32,21 @@ export class Coordinator {
   lastContact = 0
   /** The same moment as `lastContact`, by `Date.now()`. */
   private lastContactDate = 0
-  private readonly connections: CoordinatorConnections
   /** How long to wait for a JoinGroup or SyncGroup response before sending the request again: half of `leaseOf()`. */
   private repeatAfterMs = maxDelayMs
   private sessionMs = maxDelayMs
-  private readonly closing = new Condition()
-  private leaving: Promise<void> | undefined
-
-  constructor(
-    private readonly cluster: Cluster,
-    readonly groupId: string,
-    inBackground: InBackground,
-  ) {
-    this.connections = new CoordinatorConnections(cluster, groupId, inBackground)
-  }
-
-  /** This member's id; empty if it has none. */
-  get memberId(): string {
-    return this.own.memberId
-  }
-
-  /** The generation id from the last JoinGroup response; -1 while this consumer is not a member. */
-  get generation(): number {
-    return this.own.generation
-  }
 
   /** Makes the next JoinGroup ask for a new member id. */
   forgetMemberId(): void {
-    this.own.memberId = ''
+    this.memberId = ''
   }
 
   forgetGeneration(): void {
-    this.own.generation = -1
+    this.generation = -1
   }
 
   get identity(): MemberIdentity {
     return { groupId: this.groupId, memberId: this.memberId, groupGenerationId: this.generation }
-  }
-
-  /** The coordinator's host and port; empty while there is no connection. */
-  get address(): string {
-    const { address } = this.connections
-    return address ? keyOf(address) : ''
-  }
-
-  /**
-   * True if the coordinator may have restarted or moved since this member last led a rebalance. Such a coordinator
-   * knows only the protocol that the group has chosen, and not the others that the members offer. So it would reject a
-   * stock kafkajs member until all members have joined again.
-   */
-  get mayHaveReloaded(): boolean {
-    return this.connections.mayHaveReloaded
-  }
-
-  /** When a request last got an error such as NOT_COORDINATOR, by `now()`. */
-  get unavailableAt(): number {
-    return this.connections.unavailableAt
-  }
-
-  /** The error of the last failed request, or null. The command-line tools print it when they time out. */
-  get lastFailure(): unknown {
-    return this.connections.lastFailure
-  }
-
-  /** Whether a heartbeat could be sent at once. */
-  get isFreeForHeartbeat(): boolean {
-    return this.connections.isFreeForHeartbeat
   }
 
   /**
@@ -127,22 +61,6 @@ export class Coordinator {
     if (at < this.lastContact) return
     this.lastContact = at
     this.lastContactDate = date
-  }
-
-  open(instanceId: string | null): void {
-    this.instanceId = instanceId
-    this.connections.open(instanceId)
-  }
-
-  /** Closes both connections. The requests in flight are rejected, and so is every new one until `open()` is called. */
-  close(): void {
-    this.connections.close()
-    this.closing.notify()
-  }
-
-  /** Abandons the JoinGroup or SyncGroup in flight. The connection for commits stays open. */
-  abortJoin(): void {
-    this.connections.abortJoin()
   }
 
   async joinGroup(config: GroupConfig, groupProtocols: GroupProtocol[]): Promise<JoinGroupResponse> {
@@ -166,10 +84,11 @@ export class Coordinator {
       // The first JoinGroup response starts the session. Later ones do not update `lastContact`, because they prove
       // nothing: a response may have waited unread in the socket while this process was frozen and its session expired.
       if (this.generation < 0) this.noteContact(now(), Date.now())
-      // Only the leader gets the member list, and by then every member has sent all of its protocols.
-      if (response.members.length > 0) this.connections.noteProtocolsSent()
-      this.own.memberId = response.memberId
-      this.own.generation = response.generationId
+      // Only the leader gets the member list, and by then every member has sent all of its protocols. That
+      // restores what a reload has lost.
+      if (response.members.length > 0) this.mayHaveReloaded = false
+      this.memberId = response.memberId
+      this.generation = response.generationId
       // When a static leader restarts within its session, the response still names its previous member id as the
       // leader. Replace that id with the new one, so that this member knows that it is the leader.
       if (response.members.length === 0 && this.instanceId && isOfInstance(response.leaderId, this.instanceId))
@@ -179,8 +98,8 @@ export class Coordinator {
       // A MEMBER_ID_REQUIRED error carries a new member id. Store it for this retry and all later ones, because the
       // coordinator delays the rebalance until a member has joined with that id.
       const { memberId } = error as { memberId?: string }
-      if (!memberId || this.connections.isClosed) throw error
-      this.own.memberId = memberId
+      if (!memberId || this.isClosed) throw error
+      this.memberId = memberId
       return null
     }
   }
@@ -195,34 +114,29 @@ export class Coordinator {
     // Before KIP-394, a broker would take a repeated JoinGroup without a member id for an additional member.
     const repeatAfterMs = ({ issuesMemberIds }: Broker) =>
       this.memberId || issuesMemberIds ? this.repeatAfterMs : maxDelayMs
-    return this.unlessFenced(this.connections.sendInRound(request, repeatAfterMs))
+    return this.unlessFenced(this.sendUntilAnswered(request, repeatAfterMs))
   }
 
   async heartbeat(): Promise<void> {
     const sentAt = [now(), Date.now()] as const
     try {
-      await this.unlessFenced(this.connections.sendHeartbeat(broker => broker.heartbeat(this.identity)))
+      await this.unlessFenced(this.sendHeartbeat(broker => broker.heartbeat(this.identity)))
     } catch (error) {
       if (isRebalancing(error)) this.noteContact(...sentAt)
       throw error
     }
     // This member was silent for longer than its session timeout, and the coordinator still knows it. That is possible
     // only if the coordinator has reloaded the group.
-    if (sentAt[0] - this.lastContact > this.sessionMs) this.connections.suspectReload()
+    if (sentAt[0] - this.lastContact > this.sessionMs) this.mayHaveReloaded = true
     this.noteContact(...sentAt)
-  }
-
-  /** The LeaveGroup in flight, if any. `memberId` is empty meanwhile, although the member may still be in the group. */
-  get pendingLeave(): Promise<void> | undefined {
-    return this.leaving
   }
 
   /** Sends LeaveGroup, with retries. Without a member id, it removes the static member that has `instanceId`. */
   leaveGroup(): Promise<void> {
     const leaving = this.sendLeaveGroup().finally(() => {
-      if (this.leaving === leaving) this.leaving = undefined
+      if (this.pendingLeave === leaving) this.pendingLeave = undefined
     })
-    this.leaving = leaving
+    this.pendingLeave = leaving
     return leaving
   }
 
@@ -232,13 +146,13 @@ export class Coordinator {
    */
   private async sendLeaveGroup(): Promise<void> {
     const { groupId, memberId } = this
-    this.own.memberId = ''
+    this.memberId = ''
     try {
       await this.sendWithRetries(broker => broker.leaveGroup({ groupId, memberId }))
       // A JoinGroup response that arrived during the LeaveGroup may have stored the old member id again.
-      if (this.memberId === memberId) this.own.memberId = ''
+      if (this.memberId === memberId) this.memberId = ''
     } catch (error) {
-      this.own.memberId ||= memberId
+      this.memberId ||= memberId
       throw error
     }
   }
@@ -258,54 +172,8 @@ export class Coordinator {
     await this.sendOptional(broker => broker.leaveGroup({ groupId: this.groupId, memberId }))
   }
 
-  /**
-   * Sends an optional request: one that stock kafkajs does not need, and that a broker or proxy may therefore not
-   * support. It uses another connection than commits and heartbeats, so that it cannot delay them (see
-   * `Cluster.sendOptional`). It is retried while the coordinator is unavailable, for up to `optionalRetriesMs`.
-   */
-  private sendOptional<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
-    const { connections, cluster } = this
-    const deadline = now() + optionalRetriesMs
-    const send = async () => {
-      const address = connections.address ?? (await connections.find()).address
-      return cluster.sendOptional(address, request, optionalMs)
-    }
-    return this.withRetries(send, error => {
-      const isUnavailable = kindOf(error) === 'unreachable' || isCoordinatorUnavailable(error)
-      if (isUnavailable) connections.findAgain()
-      return isUnavailable && now() < deadline
-    })
-  }
-
-  /** Sends a request to the coordinator, and retries transient failures until `close()` is called. */
-  sendWithRetries<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
-    return this.withRetries(() => this.send(request), isTransient)
-  }
-
-  private async withRetries<Response>(send: () => Promise<Response>, mayRetry: (error: unknown) => boolean) {
-    for (let failures = 1; ; failures++) {
-      try {
-        return await send()
-      } catch (error) {
-        if (this.connections.isClosed || !mayRetry(error)) throw error
-        await this.sleep(backoffMs(failures))
-      }
-    }
-  }
-
-  /** Waits for `ms`, or until `close()` is called. */
-  async sleep(ms: number): Promise<void> {
-    if (!this.connections.isClosed) await this.closing.wait(ms)
-  }
-
-  /** Sends a request to the coordinator, without retries. Looks the coordinator up first if needed. */
-  send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
-    return this.unlessFenced(this.connections.send(request))
-  }
-
-  /** Records the error of one partition in a response. After NOT_COORDINATOR, the coordinator is looked up again. */
-  failed(error: unknown): void {
-    this.connections.failed(error)
+  override send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
+    return this.unlessFenced(super.send(request))
   }
 
   private unlessFenced<Response>(response: Promise<Response>): Promise<Response> {

@@ -111,7 +111,7 @@ export function fakeGroup(options: AssignorOptions = {}) {
 
 /** Gives a member an id or a generation, as a JoinGroup response would. */
 export const pretend = (coordinator: Coordinator, identity: { memberId?: string; generation?: number }) =>
-  Object.assign(Reflect.get(coordinator, 'own'), identity)
+  Object.assign(coordinator, identity)
 
 /** Like `fakeGroup`, but as the member `a`, which has got t-0 and t-1 from the leader `b` in generation 1. */
 export function fakeMember(options: AssignorOptions = {}) {
