@@ -146,17 +146,14 @@ export class Cluster extends KnownTopics {
   /** Sends a request to any broker, and also to a second broker if the first is slow. Does not retry. */
   async sendToAny<Response extends object>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
     try {
-      const [address, otherAddress] = this.pickTwoBrokers()
+      const turn = this.nextBroker++
+      // If the last request has reached no broker, they may be refusing new connections.
+      const address = this.inOrder(turn, this.hasMissed)[0]!
       const first = this.send(address, request)
-      const wasAlone = this.brokers.size <= 1
       let response = await within(first, hedgeMs)
       while (!response) {
-        // If only one broker was known, new metadata may name a second broker while the request waits.
-        const isOther = (each: Address) => address && keyOf(each) !== keyOf(address)
-        const planned = wasAlone ? [...this.brokers.values()].find(isOther) : otherAddress
-        // The broker that responded last before the request may have done so while it shut down.
-        const responder = this.brokers.get(this.responder?.nodeId ?? -1)
-        const second = responder && isOther(responder) ? responder : planned
+        // Chosen only now: new metadata may name another broker, and the last responder may have been shutting down.
+        const second = this.inOrder(turn, true).find(each => keyOf(each) !== keyOf(address))
         if (second === undefined) response = await within(first, hedgeMs)
         else response = await Promise.any([first, this.send(second, request)]).catch(() => first)
       }
@@ -170,19 +167,13 @@ export class Cluster extends KnownTopics {
     }
   }
 
-  /**
-   * Returns the next broker in the rotation, and the broker that has responded most recently. If there is no such
-   * second broker, returns the next two in the rotation. If the last request reached no broker, the most recent
-   * responder comes first, because its socket is open and the brokers may be refusing new connections.
-   */
-  private pickTwoBrokers(): [Address | null, Address | null] {
+  /** The brokers in rotation, from the one whose `turn` it is. The last responder, whose socket is open, may go first. */
+  private inOrder(turn: number, isResponderFirst: boolean): (Address | null)[] {
     // After as many failures as there are brokers, the addresses may be stale, so a bootstrap broker (null) is added.
-    const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
-    const index = this.nextBroker++
-    const next = candidates[index % candidates.length] ?? null
+    const all = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
+    const rotated = all.map((_, i) => all[(turn + i) % all.length] ?? null)
     const responder = this.brokers.get(this.responder?.nodeId ?? -1)
-    if (!responder || responder === next) return [next, candidates[(index + 1) % candidates.length] ?? null]
-    return this.hasMissed ? [responder, next] : [next, responder]
+    return responder && isResponderFirst ? [responder, ...rotated] : rotated
   }
 
   refreshIfOld(): void {
