@@ -66,7 +66,7 @@ export class Consumer {
       if (!(this.mode instanceof PlainAssigner)) this.mode.crash(error)
     })
     inBackground(async () => reporter.setClientId(await clientIdOf(cluster)))
-    this.parts = { cluster, reporter, inBackground, readable: watchSubscribe(cluster, reporter) }
+    this.parts = { cluster, life: this.life, reporter, inBackground, readable: watchSubscribe(cluster, reporter) }
     this.fallback =
       requestedFallback(this.options, reporter) ??
       fallbackUnless(() => {
@@ -130,12 +130,10 @@ export class Consumer {
     } catch (refusal) {
       // kafkajs turns an error of its join into a crash, and `run()` rejects only if the crash fails to disconnect.
       const pending = [refusal]
-      wrap(this.parts.cluster, 'disconnect', [
-        async disconnect => {
-          await disconnect()
-          if (pending.length > 0) throw pending.pop()
-        },
-      ])
+      wrap(this.parts.cluster, 'disconnect', async disconnect => {
+        await disconnect()
+        if (pending.length > 0) throw pending.pop()
+      })
       throw refusal
     }
   }

@@ -19,18 +19,16 @@ export function watchSubscribe(
   const failed = new Set<string>()
   /** The error of the latest failed call, until the warning has named it. */
   let unreported = ''
-  wrap(cluster, 'addMultipleTargetTopics', [
-    // Awaits nothing, so that it shifts none of kafkajs' races.
-    (add, topics) => {
-      for (const topic of topics) failed.delete(topic)
-      const adding = add(topics)
-      adding.catch(error => {
-        unreported = describeError(error)
-        for (const topic of topics) failed.add(topic)
-      })
-      return adding
-    },
-  ])
+  // Awaits nothing, so that it shifts none of kafkajs' races.
+  wrap(cluster, 'addMultipleTargetTopics', (add, topics) => {
+    for (const topic of topics) failed.delete(topic)
+    const adding = add(topics)
+    adding.catch(error => {
+      unreported = describeError(error)
+      for (const topic of topics) failed.add(topic)
+    })
+    return adding
+  })
   return topics => {
     const { targetTopics } = cluster
     // Without any `targetTopics`, kafkajs loads the metadata of all topics.

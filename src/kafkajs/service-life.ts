@@ -11,35 +11,40 @@ export class ServiceLife {
   hasCrashed = false
   /** Whether another consumer has taken this one's place. A start or a crash shows that it is in use after all. */
   isReplaced = false
+  /** How often the consumer has been stopped, by the service or by kafkajs. */
+  stops = 0
   readonly onCrash: (() => void)[] = []
   /** How many stops and disconnects kafkajs has yet to make by itself: one of each for a crash. */
   private ownCalls = 0
 
   constructor(logger: KafkaJSLogger, cluster: KafkaJSCluster) {
-    wrap(logger, 'info', [
-      (info, message, fields) => {
-        if (message === 'Starting') this.started()
-        if (message === 'Stopped') this.ownCalls--
-        info(message, fields)
-      },
-    ])
-    wrap(logger, 'error', [
-      (error, message, fields) => {
-        if (String(message).startsWith('Crash: ')) this.crashed()
-        error(message, fields)
-      },
-    ])
-    wrap(cluster, 'disconnect', [
-      disconnect => {
-        this.ownCalls--
-        return disconnect()
-      },
-    ])
+    wrap(logger, 'info', (info, message, fields) => {
+      if (message === 'Starting') this.started()
+      if (message === 'Stopped') this.stopped()
+      info(message, fields)
+    })
+    wrap(logger, 'error', (error, message, fields) => {
+      if (String(message).startsWith('Crash: ')) this.crashed()
+      error(message, fields)
+    })
+    wrap(cluster, 'disconnect', disconnect => {
+      this.ownCalls--
+      return disconnect()
+    })
   }
 
-  /** Whether the service has stopped or replaced the consumer. Meaningful only while the consumer does not run. */
+  /** Whether the service has stopped the consumer. Meaningful only while the consumer does not run. */
+  get isStopped(): boolean {
+    return this.ownCalls < 0
+  }
+
   get isGivenUp(): boolean {
-    return this.ownCalls < 0 || this.isReplaced
+    return this.isStopped || this.isReplaced
+  }
+
+  private stopped(): void {
+    this.stops++
+    this.ownCalls--
   }
 
   private started(): void {

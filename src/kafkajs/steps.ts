@@ -1,20 +1,19 @@
-/** One step around a method of kafkajs, as in middleware: `next` runs the later steps, and then kafkajs' own method. */
+/** One step around a method of kafkajs, as in middleware: `next` is the method as it was. */
 export type Step<Method> = Method extends (...args: infer Args) => infer Result
   ? (next: (...args: Args) => Result, ...args: Args) => Result
   : never
 
 type AnyMethod = (...args: unknown[]) => unknown
 
-/** Replaces a method of one object by `steps`, of which the first is called first. Undefined steps are left out. */
+/** Replaces a method of one object by `step`, unless the object lacks that method. */
 export function wrap<Target extends object, Name extends keyof Target>(
-  target: Target | undefined,
+  target: Target,
   name: Name,
-  steps: readonly (Step<Target[Name]> | undefined)[],
+  step: Step<Target[Name]>,
 ): void {
-  const present = steps.filter(Boolean) as AnyMethod[]
-  if (present.length === 0 || !target?.[name]) return
+  if (!target[name]) return
   const original = (target[name] as AnyMethod).bind(target)
-  const wrapped = present.reduceRight((next, step) => step.bind(undefined, next), original)
+  const wrapped = (step as AnyMethod).bind(undefined, original)
   // The number of parameters tells one of kafkajs' loggers from a service's wrapper around it.
   target[name] = Object.defineProperty(wrapped, 'length', { value: original.length }) as Target[Name]
 }

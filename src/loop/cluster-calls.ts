@@ -52,24 +52,18 @@ export class ClusterCalls {
       findGroupCoordinator: async options => this.watchForJoin(await this.find(options), () => findStock(options)),
     }
     for (const name of Object.keys(answers) as Answered[])
-      wrap(stock, name as 'metadata', [
-        (next, options) => (this.answers(name) ? answers[name] : next)(options as never),
-      ])
-    wrap(stock, 'addMultipleTargetTopics', [
-      (add, topics) => {
-        const end = () => this.subscribing.delete(topics)
-        if (!this.isWithdrawn) this.subscribing.add(topics)
-        const adding = add(topics)
-        adding.then(end, end)
-        return adding
-      },
-    ])
-    wrap(stock, 'disconnect', [
-      next => {
-        this.disconnect()
-        return next()
-      },
-    ])
+      wrap(stock, name as 'metadata', (next, options) => (this.answers(name) ? answers[name] : next)(options as never))
+    wrap(stock, 'addMultipleTargetTopics', (add, topics) => {
+      const end = () => this.subscribing.delete(topics)
+      if (!this.isWithdrawn) this.subscribing.add(topics)
+      const adding = add(topics)
+      adding.then(end, end)
+      return adding
+    })
+    wrap(stock, 'disconnect', next => {
+      this.disconnect()
+      return next()
+    })
   }
 
   /** Leaves all further calls to kafkajs, which then opens its own sockets. */

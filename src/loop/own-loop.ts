@@ -36,7 +36,7 @@ export class OwnLoop {
    *   Returns the coordinator object that kafkajs has to use from then on.
    */
   constructor(
-    { cluster, reporter, inBackground, readable }: ConsumerParts,
+    { cluster, life, reporter, inBackground, readable }: ConsumerParts,
     logger: KafkaJSLogger,
     onBypassed: (coordinator: Broker) => Broker,
   ) {
@@ -52,7 +52,7 @@ export class OwnLoop {
     this.group = createGroup(brokers, reporter, inBackground, readable)
     this.health = new Health(this.group, () => this.supervisor.shouldRun)
     const callbackCrashes = new CallbackCrashes(this.group.assignedCalls)
-    this.supervisor = new RunSupervisor(logger, reporter, (error, willRestart) => {
+    this.supervisor = new RunSupervisor(logger, life, reporter, (error, willRestart) => {
       this.health.crashed(error, willRestart)
       callbackCrashes.delayRestart(error)
     })

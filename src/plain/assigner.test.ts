@@ -11,7 +11,13 @@ function start() {
   const { reporter, broker } = fakeGroup({ onRebalance: report => reports.push(report) })
   broker.syncGroup.mockResolvedValue(synced(t(0)))
   const cluster = { brokerPool: { metadata: metadata({ t: 4 }) }, connectionPoolBuilder: { build() {} } } as never
-  const assigner = new PlainAssigner({ cluster, reporter, inBackground: unguarded, readable: topics => topics })
+  const assigner = new PlainAssigner({
+    cluster,
+    life: {} as never,
+    reporter,
+    inBackground: unguarded,
+    readable: topics => topics,
+  })
   assigner.configure(['cooperative-sticky'], {})
   const coordinator = assigner.observe(broker as never)
   let generationId = 1

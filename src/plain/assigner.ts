@@ -68,20 +68,17 @@ export class PlainAssigner {
     this.rounds = new RepeatedRounds(this.assignment.subscription, this.metadata)
     this.starts = new Starts(this.metadata)
 
-    wrap(cluster, 'findGroupCoordinator', [async (find, options) => this.observe(await find(options))])
-    wrap(cluster, 'findBroker', [
-      // kafkajs passes its coordinator in, to get a new one for its commits.
-      (find, options) =>
-        'offsetCommit' in options ? find(options).then(this.observe) : this.starts.findBroker(find, options),
-    ])
-    wrap(cluster, 'fetchTopicsOffset', [this.starts.fetchTopicsOffset])
-    wrap(cluster, 'disconnect', [
-      disconnect => {
-        // After a crash nobody awaits kafkajs' disconnect, so an exception here would end the process.
-        parts.inBackground(() => this.member.disconnected())
-        return disconnect()
-      },
-    ])
+    wrap(cluster, 'findGroupCoordinator', async (find, options) => this.observe(await find(options)))
+    // kafkajs passes its coordinator in, to get a new one for its commits.
+    wrap(cluster, 'findBroker', (find, options) =>
+      'offsetCommit' in options ? find(options).then(this.observe) : this.starts.findBroker(find, options),
+    )
+    wrap(cluster, 'fetchTopicsOffset', this.starts.fetchTopicsOffset)
+    wrap(cluster, 'disconnect', disconnect => {
+      // After a crash nobody awaits kafkajs' disconnect, so an exception here would end the process.
+      parts.inBackground(() => this.member.disconnected())
+      return disconnect()
+    })
   }
 
   configure(strategies: readonly string[], options: AssignorOptions): void {

@@ -1,5 +1,6 @@
 import type { KafkaJSLogger } from '../../kafkajs/assigner-types'
 import type { CrashEvent, Runner } from '../../kafkajs/internals'
+import type { ServiceLife } from '../../kafkajs/service-life'
 import { wrap } from '../../kafkajs/steps'
 import type { Reporter } from '../../report/reporter'
 import type { HandOverResult } from '../../report/status'
@@ -11,10 +12,8 @@ const cancelled = new Error('The start is cancelled')
 
 interface Crash {
   readonly error: unknown
-  /** What kafkajs has decided; null until the CRASH listeners have been called. */
-  willRestart: boolean | null
-  /** The stops and disconnects since the crash. kafkajs makes one of each, and the application the rest. */
-  calls: number
+  /** Null until the CRASH listeners have been called. Then what kafkajs has decided, and `ServiceLife.stops` by then. */
+  decision: { willRestart: boolean; stops: number } | null
 }
 
 /**
@@ -26,7 +25,7 @@ interface Crash {
 export class RunSupervisor {
   /** The newest run, which may have ended; null before the first. */
   latest: Run | null = null
-  /** The crash of the newest run; null if there is none, or if a stop has cancelled its restart. */
+  /** The crash of the newest run; null if there is none. */
   private crash: Crash | null = null
   /** True if the consumer has disconnected since the newest run began. */
   private hasDisconnected = false
@@ -42,6 +41,7 @@ export class RunSupervisor {
   /** @param logger is the logger of kafkajs' consumer object. */
   constructor(
     private readonly logger: KafkaJSLogger,
+    private readonly life: ServiceLife,
     private readonly reporter: Reporter,
     private readonly onCrash: (error: unknown, willRestart: boolean) => void,
   ) {}
@@ -53,9 +53,10 @@ export class RunSupervisor {
 
   /** Whether the consumer is expected to run: a run is live, or has crashed and the application has not ended it. */
   get shouldRun(): boolean {
-    const { crash } = this
-    const isEnded = this.hasHandedOver || (crash?.willRestart === false && crash.calls > 2)
-    return this.live !== null || (crash !== null && !isEnded)
+    const decision = this.crash?.decision
+    // A stop cancels a restart only if kafkajs has scheduled the restart already.
+    const isStopped = decision && (decision.willRestart ? this.life.stops > decision.stops : this.life.isStopped)
+    return this.live !== null || (this.crash !== null && !this.hasHandedOver && !isStopped)
   }
 
   /**
@@ -80,7 +81,7 @@ export class RunSupervisor {
 
   /** Lets kafkajs log the newest run's crash, disconnect, emit CRASH and schedule the restart. */
   async crashed(runner: Runner, error: unknown): Promise<void> {
-    this.crash = { error, willRestart: null, calls: 0 }
+    this.crash = { error, decision: null }
     await runner.onCrash(error).catch(thrown => {
       if (thrown !== cancelled) throw thrown
     })
@@ -97,7 +98,6 @@ export class RunSupervisor {
   }
 
   disconnecting(): void {
-    if (this.crash) this.crash.calls++
     this.hasDisconnected = true
   }
 
@@ -121,26 +121,12 @@ export class RunSupervisor {
   private watch({ instrumentationEmitter }: Runner): void {
     if (this.isWatching) return
     this.isWatching = true
-    wrap(this.logger, 'info', [
-      (info, message, fields) => {
-        // After a crash kafkajs has no runner, and its `stop()` only logs this line.
-        if (message === 'Stopped') this.stopped()
-        info(message, fields)
-      },
-    ])
-    wrap(this.logger, 'error', [(log, message, fields) => message === `Crash: ${cancelled}` || log(message, fields)])
-    wrap(instrumentationEmitter, 'emit', [
-      (emit, event, payload) =>
-        event === 'consumer.crash'
-          ? this.emitCrash(payload as CrashEvent, () => emit(event, payload))
-          : emit(event, payload),
-    ])
-  }
-
-  /** A stop cancels a restart only if kafkajs has scheduled the restart already. */
-  private stopped(): void {
-    if (this.crash?.willRestart) this.crash = null
-    else if (this.crash) this.crash.calls++
+    wrap(this.logger, 'error', (log, message, fields) => message === `Crash: ${cancelled}` || log(message, fields))
+    wrap(instrumentationEmitter, 'emit', (emit, event, payload) =>
+      event === 'consumer.crash'
+        ? this.emitCrash(payload as CrashEvent, () => emit(event, payload))
+        : emit(event, payload),
+    )
   }
 
   /**
@@ -157,7 +143,7 @@ export class RunSupervisor {
       if (restart) guardListeners(this.reporter, emit)
       else emit()
     } finally {
-      if (crash) crash.willRestart = restart
+      if (crash) crash.decision = { willRestart: restart, stops: this.life.stops }
     }
     if (!restart || !this.hasHandedOver) return
     // `start()` would cancel this restart too, but its timer would outlast a `disconnect()` that has already been made.
