@@ -3,6 +3,8 @@
 // - A sticky plan moves no more partitions than even totals and even topics require.
 // - In the end each partition has one owner, and the plan is as balanced as the subscriptions allow. With equal
 //   subscriptions each topic is even too.
+// - With weights, it is the loads that are balanced in the end, and a round takes nothing away unless the group has
+//   changed since the last one.
 import { stockName } from '../../../../src/protocol'
 import { groupBy } from '../../../support/history'
 import type { Exchange } from '../../kafka/cluster'
@@ -11,6 +13,7 @@ import type { GroupMember } from '../../kafka/roster'
 import { mostKept } from './fewest-moves'
 import type { Member } from './member'
 import { subscriptionOf, topicOf } from './subscriptions'
+import { overload, unitWeights } from './weights'
 import type { World } from './world'
 
 const cooperative = 'cooperative-sticky'
@@ -32,7 +35,7 @@ interface Part {
 export class Assignments {
   /** The last part of each member. */
   private readonly parts = new Map<Member, Part>()
-  private previous = { generation: -1, keys: new Map<string, readonly string[]>() }
+  private previous = { generation: -1, keys: new Map<string, readonly string[]>(), terms: '' }
 
   constructor(private readonly sim: World) {}
 
@@ -86,13 +89,28 @@ export class Assignments {
     const { generation, protocol, leader, all } = sim.group
     if (sim.judges('strict') && generation !== this.previous.generation && stickyProtocols.includes(protocol!))
       this.checkStickiness()
-    this.previous = { generation, keys: new Map(all.map(entry => [nameOf(entry), partitionsOf(entry.assignment)])) }
+    const keys = new Map(all.map(entry => [nameOf(entry), partitionsOf(entry.assignment)]))
+    // The group is also stored when a static member is replaced, which makes no plan.
+    const isPlan = generation !== this.previous.generation && all.length > 0
+    this.previous = { generation, keys, terms: isPlan ? this.terms() : this.previous.terms }
     if (protocol !== stockName || !sim.memberOf(leader!).isStock) return
     for (const entry of all.filter(each => subscriptionOf(each, protocol).held.size > 0)) {
       const member = sim.memberOf(entry.id)
       member.out.add(sim.clock.now)
       sim.recorder.add({ type: 'expelled', member: member.name, excuse: 'stock leader' })
     }
+  }
+
+  /** All that a plan by weight depends on, besides the claims. */
+  private terms() {
+    const { sim } = this
+    const { all, leader, protocol } = sim.group
+    const members = all.map(entry => [
+      entry.id,
+      sim.memberOf(entry.id).topics,
+      subscriptionOf(entry, protocol!).isInHandOver,
+    ])
+    return JSON.stringify([members, sim.memberOf(leader!).spec.weights, protocol, sim.cluster.partitions.length])
   }
 
   /** The members must keep as many partitions as the best balanced plan leaves them of their previous assignment. */
@@ -117,10 +135,11 @@ export class Assignments {
     if (members.every(({ lost }) => lost.length === 0)) return
     const sizes = count(members.flatMap(({ keys }) => keys))
     const kept = members.reduce((sum, { kept }) => sum + kept, 0)
-    const most = mostKept(
-      sizes,
-      members.map(({ had }) => had),
-    )
+    const isWeighted = Object.keys(sim.memberOf(sim.group.leader!).spec.weights ?? {}).length > 0
+    if (isWeighted && this.terms() !== previous.terms) return
+    const had = members.map(({ had }) => had)
+    // By weight, a group that has not changed keeps everything.
+    const most = isWeighted ? kept + this.unitsIn(members.flatMap(({ lost }) => lost)) : mostKept(sizes, had)
     if (kept >= most) return
     const hasMissed = ({ member, before, generation }: (typeof members)[number]) =>
       before.length > 0 &&
@@ -129,7 +148,8 @@ export class Assignments {
     const topics = new Set(members.map(({ member }) => member.topics.toSorted().join()))
     sim.fail('unnecessary moves', `${kept} stay instead of ${most}; ${members.flatMap(({ lost }) => lost)} move`, {
       unless: {
-        'other goals': sim.config.racks || topics.size > 1 || members.some(({ isInHandOver }) => isInHandOver),
+        'other goals':
+          (!isWeighted && (sim.config.racks || topics.size > 1)) || members.some(({ isInHandOver }) => isInHandOver),
         'missed assignment': members.some(hasMissed),
         'release under way': members.some(({ member, lost }) =>
           lost.some(key => this.parts.get(member)?.releasing.includes(key)),
@@ -138,12 +158,15 @@ export class Assignments {
     })
   }
 
+  private unitOf(key: string) {
+    const lists = this.sim.config.options.coPartitioned ?? []
+    return key.replace(/.*(?=-)/, topic => lists.find(list => list.includes(topic))?.[0] ?? topic)
+  }
+
   /** Counts the partitions of each topic. Co-partitioned topics count as one topic of units. */
   private unitsByTopic(keys: readonly string[]) {
-    const lists = this.sim.config.options.coPartitioned ?? []
-    const unitOf = (key: string) =>
-      key.replace(/.*(?=-)/, topic => lists.find(list => list.includes(topic))?.[0] ?? topic)
-    return new Map([...groupBy(new Set(keys.map(unitOf)), topicOf)].map(([topic, { length }]) => [topic, length]))
+    const units = new Set(keys.map(key => this.unitOf(key)))
+    return new Map([...groupBy(units, topicOf)].map(([topic, { length }]) => [topic, length]))
   }
 
   private unitsIn(keys: readonly string[]) {
@@ -172,6 +195,13 @@ export class Assignments {
       }
     for (const { topic, key } of sim.cluster.partitions)
       if (!owners.has(key) && sim.readers(topic).length) return `${key} belongs to nobody`
+    // If a deploy has stopped halfway, the plan may be that of any member that has led since.
+    const stated = new Set(all.map(({ id }) => JSON.stringify(sim.memberOf(id).spec.weights ?? {})))
+    if (stated.size !== 1) return null
+    const { weights } = sim.memberOf(sim.group.leader!).spec
+    const assigned = members.flatMap(({ keys }) => keys)
+    const weightOf = unitWeights(assigned, weights, key => this.unitOf(key))
+    if (weightOf && stickyProtocols.includes(protocol!)) return overload(members, weightOf)
     // A plan is balanced if no chain of transfers leads from a member to one that has at least two partitions fewer.
     const isUneven = members.some(giver => {
       const reached = new Set([giver])
@@ -184,7 +214,7 @@ export class Assignments {
     const isUniform = new Set(members.map(({ topics }) => topics.toSorted().join())).size === 1
     if (!isUneven)
       return isUniform && stickyProtocols.includes(protocol!) && this.evensTopics ? this.unevenTopic(members) : null
-    const isPromised = stickyProtocols.includes(protocol!) || (protocol !== 'range' && isUniform)
+    const isPromised = stickyProtocols.includes(protocol!) || (protocol !== 'range' && isUniform && !weightOf)
     return sim.recorder.excuse('no balance promised', !isPromised)
       ? null
       : `unbalanced: ${members.map(({ load }) => load)}`

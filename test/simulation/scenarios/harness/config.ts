@@ -106,6 +106,7 @@ export interface PodSpec {
   keepKafkaJSLoop?: boolean
   rack?: string
   version?: string
+  weights?: AssignorOptions['weights']
   /** Whether its handler throws at every record. */
   isBroken?: boolean
   /** The group.instance.id. */

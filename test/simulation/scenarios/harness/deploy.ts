@@ -16,6 +16,8 @@ export interface Rollout extends Record<'as' | 'maxSurge' | 'maxUnavailable' | '
   pausesAfter?: number
   /** What the new version subscribes to, if not to the same as the old one. */
   topics?: string[]
+  /** The new version's weights, if they differ. `{}` removes them. */
+  weights?: PodSpec['weights']
 }
 
 export class Deploys {
@@ -33,7 +35,7 @@ export class Deploys {
   /** Replaces the members of other versions. A later deploy takes the place of this one, as a rollback does. */
   begin(step: Rollout, start: (spec: PodSpec) => void) {
     const { sim } = this
-    const { version, maxSurge, maxUnavailable, startMs, hasProbe, topics, pausesAfter = Infinity } = step
+    const { version, maxSurge, maxUnavailable, startMs, hasProbe, topics, weights, pausesAfter = Infinity } = step
     const random = createRandom(mix(sim.seed, step.as))
     const pods = () => sim.working().filter(member => !member.isHandingOver)
     const isCurrent = (member: Pod) => member.spec.version === version
@@ -52,7 +54,13 @@ export class Deploys {
       const fresh = pods().length - old.length + starting
       const available = pods().filter(member => member.ran || !hasProbe).length
       if (fresh < replicas && old.length + fresh < replicas + maxSurge && created < pausesAfter) {
-        const spec = { ...specs[next++ % replicas]!, who: step.as + created++, version, ...(topics && { topics }) }
+        const spec = {
+          ...specs[next++ % replicas]!,
+          who: step.as + created++,
+          version,
+          ...(topics && { topics }),
+          ...(weights && { weights }),
+        }
         starting++
         sim.clock.at(sim.clock.now + random.between(0.5, 1.5) * startMs, null, 3, () => {
           starting--

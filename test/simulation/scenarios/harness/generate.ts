@@ -19,6 +19,7 @@ export const features = [
   'keep-kafkajs-loop',
   'lockout',
   'starts',
+  'weights',
 ] as const
 
 export interface RandomOptions extends Partial<Record<(typeof features)[number], boolean | undefined>> {
@@ -60,6 +61,8 @@ const scenarioKinds: Omit<RandomOptions, 'faults'>[] = [
 const hasStockLoop = (kind: Omit<RandomOptions, 'faults'>) =>
   kind['keep-kafkajs-loop'] || ['stock', 'mixed', 'changeover'].includes(kind.assigner)
 
+const takesWeights = (assigner: Config['assigner']) => ['cooperative', 'sticky', 'changeover'].includes(assigner)
+
 /** A scenario of the kind that the seed selects. */
 export function anyScenario(seed: number, ms = seed % 4 ? 8000 : 30_000): Scenario {
   const kind = scenarioKinds[seed % scenarioKinds.length]!
@@ -67,7 +70,8 @@ export function anyScenario(seed: number, ms = seed % 4 ? 8000 : 30_000): Scenar
   // The check of starts knows neither kafkajs' own loop, nor other seeks, nor a log whose end goes back.
   const isExcluded = hasStockLoop(kind) || kind.seeks || kind.truncations || kind.lockout
   const starts = !isExcluded && createRandom(mix(seed, 9)).chance(0.2)
-  return randomScenario(seed, { ...kind, starts, faults: hasFaults ? 'all' : 'joins', ms })
+  const weights = takesWeights(kind.assigner) && createRandom(mix(seed, 11)).chance(0.25)
+  return randomScenario(seed, { ...kind, starts, weights, faults: hasFaults ? 'all' : 'joins', ms })
 }
 
 export function randomScenario(seed: number, options: RandomOptions): Scenario {
@@ -78,6 +82,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const steps = options.lockout ? lockoutSteps(random, config) : mixedSteps(random, config, options)
   if (options.starts) chooseStarts(createRandom(mix(seed, 10)), config, steps)
   if (options['keep-kafkajs-loop'] && faults === 'all' && !options.lockout) addMaintenance(random, config, steps)
+  if (options.weights && takesWeights(assigner)) addWeights(createRandom(mix(seed, 12)), config, steps)
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart').sort((a, b) => a.at - b.at)
   // Ten minutes cost as much as several other runs, so few have them.
   if (faults === 'all' && random.chance(options.lockout ? 0.3 : 0.03)) addQuietTime(inTime, config)
@@ -85,6 +90,38 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const flags = [...(ms ? [`ms ${ms}`] : []), ...features.filter(feature => options[feature])]
   const name = [`--assigner ${assigner} --faults ${faults}`, ...flags].join(' --')
   return { name, seed, config, steps: inTime }
+}
+
+/** Gives the members weights. A deploy, or else a restart of each member, may add, change or remove them. */
+function addWeights(random: Random, config: Config, steps: Step[]) {
+  const ofTopic = (count: number) =>
+    random.chance(0.3)
+      ? random.pick([0.2, 1, 3])
+      : { ...Array.from({ length: count }, () => random.pick([0.5, 1, 1, 2, 3, 10])), default: random.int(1, 2) }
+  const some = () => Object.fromEntries(config.topics.map(([name, count]) => [name, ofTopic(count)]))
+  const same = some()
+  const [before, after] = random.pick([
+    [same, same],
+    [same, same],
+    [{}, same],
+    [same, some()],
+    [same, {}],
+  ])
+  const [deploy, rollback] = steps.filter(step => step.do === 'deploy')
+  let at = deploy?.at ?? random.int(2000, 5000)
+  const starts = steps.filter(step => step.do === 'start')
+  const old = starts.filter(step => step.at < at)
+  for (const step of starts) step.weights = old.includes(step) || deploy ? before : after
+  if (before === after) return
+  config.movesOnce = false
+  if (deploy) deploy.weights = after
+  if (rollback) rollback.weights = before
+  // A member that starts during a lockout never joins.
+  for (const { who } of deploy || steps.some(step => step.do === 'lockOut') ? [] : old) {
+    steps.push({ at, do: 'restart', who: 0, ms: random.int(1, 1000), as: 500 + who, weights: after })
+    at += random.int(500, 3000)
+  }
+  config.durationMs = Math.max(config.durationMs, at)
 }
 
 /** Makes the service one that chooses its start by a seek, and lets partitions move while it may still be choosing. */

@@ -171,6 +171,7 @@ export class Pod extends Member {
       groupInstanceId: this.instance,
       onStop: this.spec.onStop,
       version: this.spec.version,
+      ...(this.spec.weights && { weights: this.spec.weights }),
       metrics: this.sim.moves.metricsOf(this),
       ...(config.warmUpMs !== null && { onWarmUp: (event: WarmUpEvent) => this.warmUp(event) }),
       ...config.options,

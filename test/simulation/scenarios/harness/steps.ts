@@ -67,17 +67,17 @@ const start = (sim: Stage, spec: PodSpec) => sim.live().length < sim.config.maxM
 
 /**
  * Ends a member, waits at least `ms` and until it is gone, and starts the member `as` with the same settings. With
- * `topics`, that one subscribes to those instead.
+ * `topics` or `weights`, that one has those instead.
  */
 const replace = (how: 'stop' | 'kill') =>
-  onMember<Numbers<'ms' | 'as'> & Pick<PodSpec, 'topics'>>((sim, old, { ms, as, topics }) => {
+  onMember<Numbers<'ms' | 'as'> & Pick<PodSpec, 'topics' | 'weights'>>((sim, old, { ms, as, topics, weights }) => {
     const { clock } = sim
-    const onStarted = topics || !sim.judges('timing') ? null : sim.groupInvariants.expectNoRebalance(old)
+    const onStarted = topics || weights || !sim.judges('timing') ? null : sim.groupInvariants.expectNoRebalance(old)
     old[how]()
     const startNext = () => {
       sim.changed(100)
       if (!old.gone) return void clock.at(clock.now + 100, null, 3, startNext)
-      start(sim, { ...old.spec, who: as, ...(topics && { topics }) })
+      start(sim, { ...old.spec, who: as, ...(topics && { topics }), ...(weights && { weights }) })
       onStarted?.(sim.members.at(-1)!)
     }
     clock.at(clock.now + ms, null, 3, startNext)
