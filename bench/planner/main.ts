@@ -16,6 +16,7 @@ import { spawnWatched, temporaryDirectory } from '../../test/support/watchdog'
 import { figure, origin, select, table, whole } from '../live/page'
 import { awkwardTable } from './awkward'
 import { buildGroup, cases, type Group } from './cases'
+import { weightedTable } from './weighted'
 
 type Assignment = Record<string, Record<string, number[]>>
 /** What a planner's process prints in each mode. */
@@ -39,13 +40,15 @@ const builders = {
 
 async function main(args: string[]) {
   const { positionals } = parseArgs({ args, allowPositionals: true })
-  const names = select({ ...cases, awkward: null }, positionals.length > 0 ? positionals : undefined).map(
-    ([name]) => name,
-  )
+  const names = select(
+    { ...cases, awkward: null, weights: null },
+    positionals.length > 0 ? positionals : undefined,
+  ).map(([name]) => name)
   const chosen = names.filter(name => name in cases)
   const page = [origin('bench:planner', args), ...(chosen.length > 0 ? await compare(chosen) : [])]
   if (names.includes('awkward'))
     page.push(`## Awkward groups: the first plan of a process, median of ${runs} runs`, await awkwardTable(runs))
+  if (names.includes('weights')) page.push('## Weights: median of 9 plans', weightedTable(9))
   console.log(page.join('\n\n'))
   return 0
 }

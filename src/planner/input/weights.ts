@@ -10,7 +10,7 @@ const isWeight = (value: unknown) => typeof value === 'number' && value > 0 && N
 /** Refuses a Map or an array, whose entries would otherwise be ignored or misread. */
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   Object.prototype.toString.call(value) === '[object Object]'
-const partitionKey = /^(?:0|[1-9]\d{0,9}|default)$/
+const partitionKey = /^(?:0|[1-9]\d{0,8}|default)$/
 
 /** Says what is wrong with the first malformed part of `weights`, and what would be right. Null if nothing is. */
 export function weightsProblem(weights: unknown): string | null {
@@ -27,25 +27,31 @@ export function weightsProblem(weights: unknown): string | null {
         'a positive, finite number, or an object of partitions, such as { 0: 10, default: 2 }',
         each,
       )
-    for (const key of Object.keys(each)) {
-      if (!partitionKey.test(key)) return problem(`each key of ${field}`, 'a partition number or "default"', key)
-      if (!isWeight(each[key])) return problem(`${field}[${key}]`, 'a positive, finite number', each[key])
-    }
+    // An object lists its numeric keys first, so a wrong key is among the last two, beside `default`.
+    const keys = Object.keys(each)
+    const key = keys.slice(-2).find(key => !partitionKey.test(key))
+    if (key !== undefined) return problem(`each key of ${field}`, 'a partition number or "default"', key)
+    const wrong = keys[Object.values(each).findIndex(value => !isWeight(value))]
+    if (wrong !== undefined) return problem(`${field}[${wrong}]`, 'a positive, finite number', each[wrong])
   }
   return null
 }
 
-export function weightOf(weights: Weights | undefined, topic: string, id: number): number {
-  const stated = weights && Object.hasOwn(weights, topic) ? weights[topic]! : 1
-  return Math.min(typeof stated === 'number' ? stated : (stated[id] ?? stated.default ?? 1), maxWeight)
-}
+const statedFor = (weights: Weights | undefined, topic: string) =>
+  weights && Object.hasOwn(weights, topic) ? weights[topic]! : 1
+const weightIn = (stated: Weights[string], id: number) =>
+  Math.min(typeof stated === 'number' ? stated : (stated[id] ?? stated.default ?? 1), maxWeight)
+
+export const weightOf = (weights: Weights | undefined, topic: string, id: number): number =>
+  weightIn(statedFor(weights, topic), id)
 
 /** Returns each partition's weight, or undefined if `weights` names no topic. */
 export function* readWeights({ topics, start }: NumberedGroup, weights: Weights = {}): Work<Float64Array | undefined> {
   if (Object.keys(weights).length === 0) return undefined
   const all = new Float64Array(start.at(-1)!)
   yield* forEach(topics, (topic, t) => {
-    for (let p = start[t]!; p < start[t + 1]!; p++) all[p] = weightOf(weights, topic, p - start[t]!)
+    const stated = statedFor(weights, topic)
+    for (let p = start[t]!; p < start[t + 1]!; p++) all[p] = weightIn(stated, p - start[t]!)
   })
   return all
 }

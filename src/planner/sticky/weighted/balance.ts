@@ -4,7 +4,8 @@
 import { maxOf } from '../../../support/lists'
 import { nobody } from '../../input/claims'
 import { forEach, type Work } from '../../work'
-import { Loads, type WeightedGroup } from './loads'
+import { Loads } from './loads'
+import type { WeightedGroup } from './weighted-group'
 
 /** The receiver of a partition has to stay lighter than the giver was, by this share. So has the giver in a trade. */
 export const margin = 0.05
@@ -13,14 +14,12 @@ export const tolerated = 0.1
 
 /** Gives out the free partitions, and then moves and trades partitions until the rule allows no more. */
 export function* balance(weighted: WeightedGroup, owner: Int32Array): Work<Int32Array> {
-  const { weight } = weighted
   const loads = new Loads(weighted, owner)
-  const isFree = (p: number) => owner[p] === nobody
-  const free = weighted.byWeight.filter(isFree).sort((p, q) => weight[q]! - weight[p]! || p - q)
+  const free = weighted.free(owner)
   yield* forEach(free, p => loads.place(p))
   // The free partitions move anyway, so first see what they alone can mend.
-  for (const mayMove of [isFree, () => true]) {
-    loads.allowMoves(mayMove)
+  for (const movable of [free.toReversed(), weighted.byWeight]) {
+    loads.allowMoves(movable)
     for (let hasChanged = true; hasChanged; ) {
       hasChanged = false
       // Both members of a move end lighter than the giver was, so the next heaviest takes the giver's place.
@@ -35,13 +34,19 @@ export function* balance(weighted: WeightedGroup, owner: Int32Array): Work<Int32
 
 /** Lets two members with the same subscription exchange all that `plan` gives them, if they then keep more. */
 function exchangeShares({ classOf }: WeightedGroup, owner: Int32Array, plan: Int32Array): Int32Array {
-  const taken = owner.map((_, p) => p).filter(p => owner[p] !== nobody && owner[p] !== plan[p])
-  if (taken.length === 0) return plan
   // A share has the number of the member that `plan` gives it to.
-  const counts = new Map<number, number>()
-  const owns = (m: number, share: number) => counts.get(m * classOf.length + share) ?? 0
-  for (const [p, m] of owner.entries())
-    if (m !== nobody) counts.set(m * classOf.length + plan[p]!, owns(m, plan[p]!) + 1)
+  const kept = new Int32Array(classOf.length)
+  const lost = new Map<number, number>()
+  const owns = (m: number, share: number) => (m === share ? kept[m]! : (lost.get(m * kept.length + share) ?? 0))
+  const taken: number[] = []
+  for (let p = 0; p < plan.length; p++) {
+    const m = owner[p]!
+    if (m === plan[p]) kept[m]!++
+    else if (m !== nobody) {
+      lost.set(m * kept.length + plan[p]!, owns(m, plan[p]!) + 1)
+      taken.push(p)
+    }
+  }
   const shareOf = classOf.map((_, m) => m)
   const memberOf = shareOf.slice()
   for (const p of taken) {
@@ -53,23 +58,27 @@ function exchangeShares({ classOf }: WeightedGroup, owner: Int32Array, plan: Int
     memberOf[ofA] = b
     memberOf[ofB] = a
   }
-  return plan.map(share => memberOf[share]!)
+  for (let p = 0; p < plan.length; p++) plan[p] = memberOf[plan[p]!]!
+  return plan
 }
 
 /** Moves one partition to the lightest member that may get one. The best one would leave the two equal. */
 function giveAway(loads: Loads, from: number): boolean {
   const { load, members, weighted } = loads
-  if (loads.movable[from]!.length === 0) return false
-  for (const to of members) {
+  const list = loads.movable[from]!
+  let mayTake = (_: number) => true
+  for (let i = 0; i < members.length; i++) {
+    const to = members[i]!
     const room = load[from]! * (1 - margin) - load[to]!
-    if (room <= 0) break
+    if (list.length === 0 || room < weighted.weight[list[0]!]!) break
+    if (!mayTake(to)) continue
     const p = loads.nearest(from, to, room / 2, room / 2)
     if (p !== nobody) {
       loads.move(p, to)
       return true
     }
-    // What the lightest cannot take, no other member with its subscription can.
-    if (weighted.group.classes.length === 1) break
+    // Subscriptions differ, so most other members may be of no use either.
+    mayTake = weighted.subscribersOf(list.slice(0, loads.countUpTo(list, room)))
   }
   return false
 }

@@ -1,8 +1,8 @@
 import type { Input } from '../../input'
-import { isWithheld, nobody } from '../../input/claims'
+import { type Claims, isWithheld, nobody } from '../../input/claims'
 import type { Work } from '../../work'
 import { balance } from './balance'
-import { WeightedGroup } from './loads'
+import { WeightedGroup } from './weighted-group'
 
 /** Nearly every search ends within this many attempts. One that does not is going round in a circle. */
 const attemptsPerTry = 5
@@ -23,12 +23,13 @@ export function* planWeighted(
   const weighted = new WeightedGroup(group, weights, [...planned])
   yield
   // A revocation cannot be cancelled, so its partitions are as good as free.
-  let owner: Int32Array = claims.owner.map((m, p) => (claims.revoking.has(p) && planned.has(m) ? nobody : m))
+  let owner: Int32Array = claims.owner.slice()
+  for (const p of claims.revoking) if (planned.has(owner[p]!)) owner[p] = nobody
   let plan = yield* balance(weighted, owner)
   /** A plan from which the second round takes nothing, although it may give a revoked partition back to its holder. */
   let secondBest: Int32Array | undefined
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
-    const next = plan.map((m, p) => (isWithheld(claims, p, m) && planned.has(m) ? nobody : m))
+    const next = withoutWithheld(plan, claims, planned)
     if (!next.includes(nobody) || next.every((m, p) => m === owner[p])) return plan
     owner = attempt % attemptsPerTry === 0 ? freeSome(next, planned, attempt) : next
     const second = yield* balance(weighted, owner)
@@ -36,6 +37,12 @@ export function* planWeighted(
     plan = second
   }
   return secondBest ?? plan
+}
+
+function withoutWithheld(plan: Int32Array, claims: Claims, planned: ReadonlySet<number>): Int32Array {
+  const owner = plan.slice()
+  for (let p = 0; p < plan.length; p++) if (isWithheld(claims, p, plan[p]!) && planned.has(plan[p]!)) owner[p] = nobody
+  return owner
 }
 
 /** Frees arbitrary partitions, more with each try, so that the search goes on from elsewhere. */

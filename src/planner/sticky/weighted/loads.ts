@@ -1,44 +1,6 @@
-import { maxOf } from '../../../support/lists'
 import { nobody } from '../../input/claims'
-import { mark, type NumberedGroup, topicsByPartition } from '../../input/numbered-group'
 import { loadByMember } from '../../input/weights'
-
-/** What stays the same while a group is planned by weight. */
-export class WeightedGroup {
-  /** Whole numbers, so that a load is the same in whichever order it is added up. The next round relies on that. */
-  readonly weight: Float64Array
-  /** All partitions, lightest first. Equal ones take turns by topic, so that a member gives up some of each topic. */
-  readonly byWeight: Int32Array
-  /** For each member, its index in `group.classes`. */
-  readonly classOf: Int32Array
-  private readonly topicOf: Int32Array
-  /** For each class, 1 for the topics that it subscribes to. */
-  private readonly topicsOf: Uint8Array[]
-
-  /** @param planned the members that may gain and lose partitions */
-  constructor(
-    readonly group: NumberedGroup,
-    weights: Float64Array,
-    readonly planned: readonly number[],
-  ) {
-    const [max, steps] = [maxOf(weights), Math.floor(2 ** 52 / weights.length)]
-    const weight = (this.weight = weights.map(each => Math.max(1, Math.round((each / max) * steps))))
-    const topicOf = (this.topicOf = topicsByPartition(group))
-    const idOf = topicOf.map((t, p) => p - group.start[t]!)
-    this.byWeight = topicOf.map((_, p) => p).sort((p, q) => weight[p]! - weight[q]! || idOf[p]! - idOf[q]! || p - q)
-    this.classOf = new Int32Array(group.members.length)
-    this.topicsOf = group.classes.map(({ topics, members }, c) => {
-      for (const m of members) this.classOf[m] = c
-      const subscribed = new Uint8Array(group.topics.length)
-      mark(subscribed, topics)
-      return subscribed
-    })
-  }
-
-  subscribes(m: number, p: number): boolean {
-    return this.topicsOf[this.classOf[m]!]![this.topicOf[p]!] === 1
-  }
-}
+import type { WeightedGroup } from './weighted-group'
 
 /** An assignment while it is being balanced: who has what, and how heavy each member is. */
 export class Loads {
@@ -58,9 +20,10 @@ export class Loads {
     this.members = Int32Array.from(weighted.planned).sort((a, b) => load[a]! - load[b]! || a - b)
   }
 
-  allowMoves(mayMove: (p: number) => boolean): void {
-    this.movable = Array.from(this.load, () => [])
-    for (const p of this.weighted.byWeight) if (mayMove(p)) this.movable[this.owners[p]!]!.push(p)
+  /** @param partitions lightest first */
+  allowMoves(partitions: Int32Array): void {
+    this.movable = this.weighted.group.members.map(() => [])
+    for (let i = 0; i < partitions.length; i++) this.movable[this.owners[partitions[i]!]!]!.push(partitions[i]!)
   }
 
   /** Gives a partition without an owner to its lightest subscriber. */
@@ -99,7 +62,7 @@ export class Loads {
   }
 
   /** How many partitions of a sorted list weigh at most `limit`. */
-  private countUpTo(list: readonly number[], limit: number): number {
+  countUpTo(list: readonly number[], limit: number): number {
     let [low, high] = [0, list.length]
     while (low < high) {
       const middle = (low + high) >>> 1
