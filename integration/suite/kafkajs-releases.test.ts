@@ -14,7 +14,8 @@ const program = `
   const { Kafka, CompressionTypes, logLevel } = require(path)
   const seen = { warnings: [], handled: [[], []] }
   const logger = { info() {}, error: (_, line) => seen.warnings.push(line), warn: ({ event, missing }) => seen.warnings.push(event + ' ' + missing) }
-  if (missingMethod) delete require(path + '/src/consumer/runner').prototype[missingMethod]
+  if (missingMethod === 'commitOffsets') delete require(path + '/src/consumer/runner').prototype.commitOffsets
+  else if (missingMethod) delete require(path + '/src/errors')[missingMethod]
   async function main() {
     const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30000, retry: { retries: 10 } })
     const [admin, producer] = [kafka.admin(), kafka.producer({ allowAutoTopicCreation: false })]
@@ -70,9 +71,12 @@ test.each(versions)('kafkajs %s has the internals that the package relies on', a
   expect(await consumeWith(version)).toEqual(expected)
 })
 
-test('if kafkajs lacks an internal method, its own consume loop runs, and one warning names the method', async () => {
-  const warnings = ['fallback-to-kafkajs runner.commitOffsets']
-  expect(await consumeWith('2.2.4', 'commitOffsets')).toEqual({ ...expected, warnings })
+test.each([
+  ['commitOffsets', 'runner'],
+  ['KafkaJSRequestTimeoutError', 'modules.errors'],
+])('if kafkajs lacks %s, its own consume loop runs, and one warning names that', async (missing, place) => {
+  const warnings = [`fallback-to-kafkajs ${place}.${missing}`]
+  expect(await consumeWith('2.2.4', missing)).toEqual({ ...expected, warnings })
 })
 
 test.each([

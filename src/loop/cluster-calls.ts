@@ -12,6 +12,8 @@ import type { Coordinator } from './group/coordinator'
 import type { RunSupervisor } from './run/supervisor'
 import type { Sockets } from './sockets/connection'
 
+const seedFailure = 'Failed to connect to seed broker, trying another broker from the list: '
+
 type Answered = 'connect' | 'metadata' | 'refreshMetadata' | 'refreshMetadataIfNecessary' | 'findGroupCoordinator'
 
 /**
@@ -118,21 +120,17 @@ export class ClusterCalls {
 
   /** Sends a request to a broker that is known to be up, or else to the next bootstrap broker. */
   private retrying<Response>(request: Request<Response>): Promise<Response> {
-    const { retrier, logger } = this.stock.brokerPool
-    return retrier((bail, retryCount, retryTime) =>
+    return this.stock.brokerPool.retrier((bail, retryCount, retryTime) =>
       this.cluster.send(this.sockets.connected?.address ?? null, request).catch(error => {
-        const isFirstLookup = retryCount === 0 && /"config.brokers" threw/.test(error?.message)
-        const seed = 'Failed to connect to seed broker, trying another broker from the list: '
-        if (!this.sockets.connected && !isFirstLookup)
-          logger?.error(`${error?.name === 'KafkaJSConnectionError' ? seed : ''}${error?.message}`, {
-            retryCount,
-            retryTime,
-          })
+        // kafkajs calls the function `brokers` before its retries begin.
+        if (retryCount === 0 && /"config.brokers" threw/.test(error?.message)) return bail(error) as never
+        const prefix = error?.name === 'KafkaJSConnectionError' ? seedFailure : ''
+        if (!this.sockets.connected)
+          this.stock.brokerPool.logger?.error(prefix + error?.message, { retryCount, retryTime })
         // Retries after a `disconnect()` would keep the process from exiting.
         const isUnwanted = this.isDisconnected && !this.isWithdrawn && retryCount > 0
-        if (!error?.retriable || typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION' || isFirstLookup || isUnwanted)
-          return bail(error) as never
-        throw error
+        if (error?.retriable && typeOf(error) !== 'UNKNOWN_TOPIC_OR_PARTITION' && !isUnwanted) throw error
+        return bail(error) as never
       }),
     )
   }

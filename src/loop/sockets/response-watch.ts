@@ -14,8 +14,11 @@ const silenceMs = 5000
 const commitMs = 6000
 /** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
 const rememberMs = 30_000
-/** A request that its sender abandons after this much silence counts as timed out. No sender gives up sooner. */
-const overdueMs = 2000
+/**
+ * A request that its sender abandons after this much silence counts as timed out. That is a little less than the wait
+ * for an optional request to the coordinator. A sender that gives up sooner is only in a hurry, which is worth no alert.
+ */
+const overdueMs = 1900
 const never = Number.POSITIVE_INFINITY
 
 /**

@@ -55,7 +55,7 @@ const faults: Record<string, () => unknown> = {
 
 /**
  * The broker is down for 20 s, and a function of the service fails for 20 s more. With `isRestarting`, the consumer
- * has just crashed, so that kafkajs' own connections need the function too.
+ * has just crashed, so that its `connect()` needs the function too.
  */
 function failsInOutage(name: string, fault: string, isRestarting: boolean): Script {
   return async testbed => {
@@ -110,6 +110,15 @@ const scripts: Scripts = {
     const service = sim.service()
     service.onRequest = (api, link) => api === 'Metadata' && sim.network.cuts.set(link.process.name, sim.now + 8000)
     sim.check('subscribe', await outcome(service.subscribe()), 'resolves')
+  },
+
+  'connect() after disconnect() begins at the address that has worked, and needs no retry': async testbed => {
+    const sim = testbed()
+    const { host, port } = sim.cluster.broker(1)
+    const client = { brokers: [`${host}:${port}`, 'retired:9092'], retry: { retries: 0 } }
+    const { consumer } = sim.service({ client })
+    await consumer.connect().then(() => consumer.disconnect())
+    sim.check('connect', await outcome(consumer.connect()), 'resolves')
   },
 
   'connect() fails at once if brokers() returns an empty list from the start': async testbed => {

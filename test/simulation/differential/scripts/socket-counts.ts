@@ -8,13 +8,13 @@ import type { Testbed } from '../testbed'
 
 /** The most sockets that docs/maintainers/failures.md allows a member, by the number of brokers they lead to. */
 const documented = {
-  withoutFaults: (brokers: number) => 3 * brokers + 4,
+  withoutFaults: (brokers: number) => 3 * brokers + 3,
   withFaults: (brokers: number) => 6 * brokers + 9,
 }
 
 /**
  * Starts a member, and keeps the most sockets that it has had at once. Its bootstrap address is another name of broker
- * 1, the coordinator, as behind a load balancer. kafkajs then opens a socket for each of the two names.
+ * 1, the coordinator, as behind a load balancer. Stock kafkajs then opens a socket for each of the two names.
  */
 async function startCounted(sim: Testbed, options?: ServiceOptions) {
   const most = { inAll: 0, toOneBroker: 0, atTheBroker: 0 }
@@ -34,7 +34,7 @@ async function startCounted(sim: Testbed, options?: ServiceOptions) {
   }
   const client = { brokers: ['bootstrap:9092'], sasl, socketFactory }
   const service: Service = sim.service({ client, metadataMaxAge: 5000, ...options })
-  // kafkajs opens its second socket for its second Metadata request, as when a service subscribes twice.
+  // Stock kafkajs opens its second socket for its second Metadata request, as when a service subscribes twice.
   await service.consumer.connect()
   await service.consumer.subscribe({ topics: [/orders/] })
   await service.start()
