@@ -17,24 +17,25 @@ const PATIENCE_MS = 15_000
 let seen: History | undefined
 /** Why the last poll has failed. */
 let problem: string | null | undefined
-/** The key under which the tab keeps `seen`, so that it outlasts a reload, and a visit to another page. */
-let storageKey = ''
+/** The tab keeps `seen` in its storage, so that the log outlasts a reload, and a visit to another page. */
+const storageKey = 'live-history'
+let runId = ''
 
-function restore(snapshot: Snapshot): History | undefined {
+/** A browser may forbid storage, and a very large group does not fit. The log then starts anew. */
+function withStorage<Result>(use: (storage: Storage) => Result): Result | undefined {
   try {
-    const stored = sessionStorage.getItem(storageKey)
-    return stored ? deserialize(stored, snapshot) : undefined
+    return use(sessionStorage)
   } catch {
-    // The browser forbids storage. The log then starts anew.
     return undefined
   }
 }
 
-addEventListener('pagehide', () => {
-  if (!seen) return
-  sessionStorage.clear()
-  sessionStorage.setItem(storageKey, serialize(seen))
-})
+function restore(snapshot: Snapshot): History | undefined {
+  const stored = withStorage(storage => storage.getItem(storageKey))
+  return stored?.startsWith(runId) ? deserialize(stored.slice(runId.length), snapshot) : undefined
+}
+
+addEventListener('pagehide', () => withStorage(storage => seen && storage.setItem(storageKey, runId + serialize(seen))))
 
 /** Requests the group's latest snapshot from the server, redraws the page, and schedules the next request. */
 async function poll(): Promise<void> {
@@ -45,7 +46,7 @@ async function poll(): Promise<void> {
   clearTimeout(patience)
   setTimeout(poll, response.nextInMs)
   if (response.snapshot) {
-    storageKey = response.runId!
+    runId = response.runId!
     seen = observe(seen ?? restore(response.snapshot), response.snapshot)
   }
   show(response.problem)

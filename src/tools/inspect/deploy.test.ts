@@ -1,12 +1,15 @@
 import { expect, test } from '@jest/globals'
+import fc from 'fast-check'
 import { AssignerProtocol } from 'kafkajs'
 import { presets } from '../../../lab/model/presets'
 import { simulate, totalOf } from '../../../lab/model/simulate'
 import { partitionsByTopic } from '../../planner/partition-lists'
+import { readRequest } from '../plan/read-request'
 import { planAny, type ToolStrategy } from '../strategies'
 import { fakeCluster, groupOf, inspect, inspectJson } from '../testing/fake-broker'
 import { fileWith } from '../testing/files'
 import { run } from '../testing/run'
+import { limitsOf, predictDeploy } from './deploy'
 
 function settled(
   strategy: ToolStrategy,
@@ -67,7 +70,9 @@ test('prints the three ways, also for a saved group', async () => {
       nnn      360  with stickyAssignor()
        72       72  with cooperativeStickyAssignor() and handOver()
 `)
-  expect((await run(`inspect --replay ${file} --deploy`)).stdout).toBe(text)
+  expect((await run(`inspect --replay ${file} --deploy`)).stdout).toBe(
+    text.replace('as it runs now (kafkajs)', 'with the strategy kafkajs'),
+  )
 })
 
 test('co-partitioned topics stay together during the deploy', async () => {
@@ -88,4 +93,27 @@ test.each([
 ])('refuses %s', async (flags, message) => {
   fakeCluster({ t: 1 }, groupOf({}))
   expect(await inspect(flags)).toMatchObject({ status: 2, stderr: expect.stringContaining(message) })
+})
+
+test('with any subscriptions, units, weights and limits, the prediction ends, and each partition moves', () => {
+  const names = ['a', 'b', 'c']
+  const subscription = fc.constantFrom(names, ['a', 'b'], ['c'])
+  const size = fc.integer({ min: 1, max: 9 })
+  const group = fc.record({
+    topics: fc.record({ a: size, b: size, c: size }),
+    members: fc
+      .array(subscription, { maxLength: 6 })
+      .map(all => [names, ...all].map((topics, i) => ({ memberId: `m${i}`, topics }))),
+    coPartitioned: fc.constantFrom([], [['a', 'b']]),
+    weights: fc.option(fc.record({ a: fc.record({ 0: size, default: size }), c: size })),
+  })
+  const limits = fc.constantFrom({}, { 'max-surge': '0' }, { 'max-unavailable': '100%' })
+  fc.assert(
+    fc.property(group, limits, (given, flags) => {
+      const request = readRequest({ ...given, strategy: 'cooperative-sticky' })
+      const { now, sticky, handOver, partitions } = predictDeploy(request, limitsOf(flags), 'own')
+      expect(Math.min(now!.moved, sticky.moved, handOver.moved)).toBeGreaterThanOrEqual(partitions)
+    }),
+    { numRuns: 200 },
+  )
 })

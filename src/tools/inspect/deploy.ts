@@ -26,8 +26,12 @@ export function limitsOf(flags: Partial<Record<'max-surge' | 'max-unavailable', 
 
 export type Deploy = ReturnType<typeof predictDeploy>
 
-/** @param isModelled false if the request's strategy only stands in for the group's own */
-export function predictDeploy(request: DryRunRequest, limits: ReturnType<typeof limitsOf>, isModelled: boolean) {
+/** @param basis whether the request's strategy is the group's own, comes from a flag or a file, or only stands in */
+export function predictDeploy(
+  request: DryRunRequest,
+  limits: ReturnType<typeof limitsOf>,
+  basis: 'own' | 'given' | 'unknown',
+) {
   const { strategy, members } = request
   if (members.length === 0) throw new InputError('STICKY_ERR_IMPOSSIBLE_CHANGE', 'the group has no member to replace')
   const service = serviceOf(request)
@@ -65,8 +69,9 @@ export function predictDeploy(request: DryRunRequest, limits: ReturnType<typeof 
     /** Static members that return in time cause no rebalance. The figures are for pods that join as new members. */
     hasStaticMembers: members.some(({ instanceId }) => instanceId),
     strategy,
+    basis,
     /** With `strategy`, and without hand-overs. Null if there is no model of the group's strategy. */
-    now: !isModelled ? null : strategy === 'sticky' ? sticky : playOwn(),
+    now: basis === 'unknown' ? null : strategy === 'sticky' ? sticky : playOwn(),
     sticky,
     handOver: play({ strategy: 'cooperative-sticky', handsOver: true }),
   }

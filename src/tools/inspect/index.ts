@@ -135,12 +135,12 @@ async function inspectWith(connection: GroupConnection, flags: Flags): Promise<R
       throw new CommandError('STICKY_ERR_FILE', `--save: cannot write the file: ${errorName(error)}`)
     })
   const read = readRequest({ ...request, reasons })
-  const isModelled = (flags.strategy ?? strategyOf(group)) !== undefined
+  const basis = flags.strategy ? 'given' : strategyOf(group) ? 'own' : 'unknown'
   return {
     ...report,
     load,
     whatIf: wantsPlan ? whatIf(read, changes) : null,
-    deploy: flags.deploy ? predictDeploy(read, flags.limits, isModelled) : null,
+    deploy: flags.deploy ? predictDeploy(read, flags.limits, basis) : null,
   }
 }
 
@@ -161,6 +161,6 @@ async function replay({ changes, strategy, evenTopics, reasons, ...flags }: Flag
     group: null,
     load: null,
     whatIf: flags.wantsPlan || !flags.deploy ? whatIf(request, changes) : null,
-    deploy: flags.deploy ? predictDeploy(request, flags.limits, true) : null,
+    deploy: flags.deploy ? predictDeploy(request, flags.limits, 'given') : null,
   }
 }

@@ -61,6 +61,10 @@ test.each<[string, string, Parameters<typeof sampled>]>([
   expect([load.finding, load.advice !== null]).toEqual([finding, finding === 'weights'])
 })
 
+test('names the topics that were idle, whose weights may be wrong at other times', () => {
+  expect(sampled({ orders: oneBusy, 'nightly-1': even(3, 0) }).advice!.idleTopics).toEqual(['nightly-1'])
+})
+
 test('chance does not pass for a busy partition, and does not hide one', () => {
   let state = 7
   const random = () => (state = (state * 48271) % 2147483647) / 2147483647

@@ -54,6 +54,9 @@ export function loadOf(group: Group, { seconds, records }: Sample) {
     return isLimit(heaviest) ? 'one-partition' : 'little'
   }
   const finding = find()
+  const busyTopics = new Set(
+    [...records.keys()].flatMap(name => (recordsOf([name]) > 0 ? name.replace(/-\d+$/, '') : [])),
+  )
   const helps = finding === 'weights'
   return {
     seconds: Math.round(seconds * 10) / 10,
@@ -80,6 +83,8 @@ export function loadOf(group: Group, { seconds, records }: Sample) {
       ? {
           weights,
           option: `weights: ${literal(weights)}`,
+          /** The topics without any record. Their weights can heap them on one member. */
+          idleTopics: topicsOf(group).filter(topic => !busyTopics.has(topic)),
           moves: planned.report.moved,
           heaviestPerSecond: perSecond(after),
         }

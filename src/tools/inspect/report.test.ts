@@ -194,7 +194,7 @@ test('notes a stock kafkajs group and a malformed assignment, but not an empty o
   fakeCluster({ t: 1 }, groupOf({ a: sent(''), b: sent('0003 7fffffff') }, 'RoundRobinAssigner'))
   expect((await inspectJson()).group!.notes).toEqual([
     'the assignment of b cannot be read: partitions at byte 2: its count or length is larger than the bytes left',
-    'this protocol stops the whole group at each rebalance; --deploy shows what this package would save',
+    'this protocol stops the whole group at each rebalance; inspect --deploy shows what this package would save',
   ])
 })
 

@@ -199,7 +199,9 @@ function notesOn({ state, protocol, members }: LiveGroup): string[] {
       : [],
   )
   if (protocol === stockName)
-    notes.push('this protocol stops the whole group at each rebalance; --deploy shows what this package would save')
+    notes.push(
+      'this protocol stops the whole group at each rebalance; inspect --deploy shows what this package would save',
+    )
   else if (members.length > 0 && !strategies.some(each => each === protocol))
     notes.push(`the strategy ${protocol} is not supported; predictions use cooperative-sticky instead`)
   return notes

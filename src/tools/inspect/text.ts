@@ -1,5 +1,6 @@
 import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import { cooperativeName } from '../../protocol'
+import { list } from '../../report/log-lines'
 import { counted, describePartitions } from '../../report/wording'
 import { maxOf } from '../../support/lists'
 import { printable } from '../../support/printable'
@@ -136,11 +137,12 @@ function surplusText(surplus: Surplus | null): string | null {
   return `at least ${idle} of ${counted(members, 'member')}: there are more members than partitions of ${where}`
 }
 
-function whatIfLines({ changes, answer, unread, evening, surplus, members }: WhatIf): string[] {
-  const { strategy, kept, moved, minimumMoves, balance, withheld, rejectedClaims } = answer
+function whatIfLines({ changes, answer, unread, evening, added, surplus, members }: WhatIf): string[] {
+  const minimumMoves = Math.max(0, answer.minimumMoves - added)
+  const { strategy, kept, moved, balance, withheld, rejectedClaims } = answer
   const waiting = Object.values(withheld).reduce((sum, each) => sum + sizeOf(each), 0)
   const deferred = answer.handOver?.deferred ?? 0
-  const moves = `${moved + waiting + deferred} of ${counted(kept + moved + waiting, 'partition')}`
+  const moves = `${moved + waiting + deferred - added} of ${counted(kept + moved + waiting, 'partition')}`
   const minimum = evening > 0 ? `${minimumMoves - evening}, and even topics take ${evening} more` : minimumMoves
   const ids = members.map(({ memberId }) => printable(memberId))
   const width = maxOf(
@@ -151,6 +153,7 @@ function whatIfLines({ changes, answer, unread, evening, surplus, members }: Wha
     `What if ${changes.join(', ') || 'the group rebalances as it is'}? With ${strategy}:`,
     ...fields({
       Moves: `${moves}; ${answer.load ? `the weights call for ${minimumMoves}` : `the minimum for the best balance is ${minimum}`}; ${kept - deferred} stay`,
+      New: added > 0 && `${counted(added, 'partition')} with a first owner, which is no move`,
       Unread: unread > 0 && `${counted(unread, 'partition')}: ${unreadReason}`,
       Balance: `${range(balance)} per member`,
       Weights: answer.load ? weightText(answer.load) : null,
@@ -211,6 +214,9 @@ function loadLines(load: Load, { protocol }: GroupReport): string[] {
     ...lines,
     `Weights would take ${gain}, with ${counted(advice.moves, 'move')}.`,
     ...(alone ? [`That is the limit, because ${alone}. To go lower, ${remedy}.`] : []),
+    ...(advice.idleTopics.length > 0
+      ? [`No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times.`]
+      : []),
     `Give ${protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'} this option on all members:`,
     '',
     `  ${advice.option}`,
@@ -220,7 +226,8 @@ function loadLines(load: Load, { protocol }: GroupReport): string[] {
 function deployLines({ pods, partitions, maxSurge, maxUnavailable, strategy, ...deploy }: Deploy): string[] {
   const own = strategy === 'cooperative-sticky' ? `${strategy}, without handOver()` : strategy
   const ways = {
-    [deploy.now ? `as it runs now (${own})` : 'as it runs now']: deploy.now,
+    [{ own: `as it runs now (${own})`, given: `with the strategy ${own}`, unknown: 'as it runs now' }[deploy.basis]]:
+      deploy.now,
     'with stickyAssignor()': deploy.sticky,
     'with cooperativeStickyAssignor() and handOver()': deploy.handOver,
   }

@@ -27,10 +27,16 @@ test.each([
   ['--remove api-', /api +2 → 4 +gets t 2-3\n/],
   ['--remove api --reasons', /^What if api leaves\?.*\n {2}t-1: → api-2\S+, api owned it and has left\n/s],
   ['--remove api --partitions t=5 --reasons', /t-1: .*has left\n {2}t-4: .*, nobody owned it\n/],
-  ['--partitions t=6,u=2', /t grows from 4 to 6 partitions, topic u grows from 1 to 2.*3 of 8/s],
+  [
+    '--partitions t=6,u=2',
+    /t grows from 4 to 6 partitions, topic u grows from 1 to 2.*0 of 8.* is 0; 5 stay\nNew +3 partitions/s,
+  ],
   ['--add 4', /\nIdle +at least 2 of 7 members: there are more members than partitions of t\n/],
   ['--add 2', /2 members join and read t\?.*new-2 +0 → 1.*new-3 +0 → 1/s],
-  ['--partitions t=6 --partitions u=2', /t grows from 4 to 6 partitions, topic u grows from 1 to 2.*3 of 8/s],
+  [
+    '--partitions t=6 --partitions u=2',
+    /t grows from 4 to 6 partitions, topic u grows from 1 to 2.*0 of 8.* is 0; 5 stay\nNew +3 partitions/s,
+  ],
   ['--partitions tt=6', /topic tt appears with 6 partitions \(no member reads it\)/],
   ['--partitions t=4', /topic t keeps its 4 partitions.*0 of 5/s],
   ['--partitions t=0', /topic t is deleted.*Missing +topic t/s],

@@ -1,6 +1,6 @@
 import { listsOf } from '../../planner/input/claims'
-import { numberGroup } from '../../planner/input/numbered-group'
-import { namesOf, partitionsByTopic, subtract } from '../../planner/partition-lists'
+import { numberGroup, partitionsOf } from '../../planner/input/numbered-group'
+import { namesOf, partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../planner/partition-lists'
 import type { ClaimedPartitions, PlanMember } from '../../planner/types'
 import { canonicalPartitions, canonicalTopics } from '../../protocol/canonical'
 import { counted } from '../../report/wording'
@@ -71,6 +71,8 @@ export function whatIf(request: DryRunRequest, { add, remove, partitions }: Retu
   const changed = { ...request, topics: Object.fromEntries(topics), members }
   checkPartitionCount(changed.topics)
   const answer = responseTo(changed, name => formerOwners.get(name))
+  const moves = members.map(member => moveOf(member, !taken.has(member.memberId), answer))
+  const gains = moves.flatMap(({ gains }) => listsOf(gains))
   return {
     changes,
     answer,
@@ -79,7 +81,9 @@ export function whatIf(request: DryRunRequest, { add, remove, partitions }: Retu
     /** How many of the `minimumMoves` only spread topics evenly. */
     evening: answer.handOver ? 0 : movesForEvenTopics(changed, answer.minimumMoves),
     surplus: answer.balance.min === 0 ? surplusOf(changed) : null,
-    members: members.map(member => moveOf(member, !taken.has(member.memberId), answer)),
+    /** How many of the planner's moves give a partition that the changes add its first owner. */
+    added: sizeOf(partitionsWhere(gains, (topic, id) => id >= partitionsOf(request.topics, topic))),
+    members: moves,
   }
 }
 

@@ -1,9 +1,8 @@
 /** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
 
+import { nameOf } from '../../cluster/by-topic'
 import { append } from '../../planner/input/numbered-group'
-import { namesOf } from '../../planner/partition-lists'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../planner/types'
-import { canonicalPartitions } from '../../protocol/canonical'
 import { planAny, type ToolRequest, type ToolStrategy } from '../strategies'
 import { type Consumer, deployTo, partitionsOf, type Service, type Step, serviceAfter, type Topic } from './scenario'
 
@@ -81,7 +80,8 @@ export function playStep(way: Way, last: Played, step: Step): Played {
 
   const { owners, members } = round
   const names = namesIn(service)
-  const fresh = names.filter(name => !before.has(name) && (last.neverOwned.has(name) || isNew(name, last.service)))
+  const existed = new Set(last.service.topics === service.topics ? names : namesIn(last.service))
+  const fresh = names.filter(name => last.neverOwned.has(name) || !existed.has(name))
   const firstOwned = new Set(fresh.filter(name => owners.has(name)))
   const changed = names.filter(name => before.get(name) !== owners.get(name))
   const owning = new Set(owners.values())
@@ -97,11 +97,6 @@ export function playStep(way: Way, last: Played, step: Step): Played {
     moved: changed.filter(name => owners.has(name)).length - firstOwned.size,
     stopped: (way.strategy === 'cooperative-sticky' ? changed : names).filter(name => before.has(name)).length,
   }
-}
-
-const isNew = (name: string, { topics }: Service): boolean => {
-  const dash = name.lastIndexOf('-')
-  return Number(name.slice(dash + 1)) >= (topics.find(({ topic }) => topic === name.slice(0, dash))?.partitions ?? 0)
 }
 
 export function planRound(
@@ -127,19 +122,26 @@ export function planRound(
   const specs = Object.fromEntries(topics.map(each => [each.topic, specOf(each)]))
   const request = { strategy, topics: specs, members, ...options }
   const plan = planAny(request)
-  const ownersBy = (claimsOf: (id: string) => PartitionList[]): Owners =>
-    new Map(plan.memberIds.flatMap(id => namesOf(claimsOf(id)).map(name => [name, id])))
+  function ownersBy(listsOf: (id: string) => PartitionList[]): Owners {
+    const found = new Map<string, string>()
+    for (const id of plan.memberIds)
+      for (const { topic, partitions } of listsOf(id)) for (const each of partitions) found.set(nameOf(topic, each), id)
+    return found
+  }
   const coming = ownersBy(id => [...plan.withheld(id), ...plan.incoming(id)])
   return { request, plan, members, owners: ownersBy(id => plan.assignment(id)), coming }
 }
 
 /** Inverts `owners`: returns the partitions of each consumer, by its id. */
 function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefined, readonly PartitionList[]> {
-  const shares = new Map<string | undefined, PartitionList[]>()
-  if (owners.size > 0)
-    for (const { topic, partition, name } of partitionsOf(topics))
-      append(shares, owners.get(name), { topic, partitions: [partition] })
-  return new Map([...shares].map(([id, share]) => [id, canonicalPartitions(share)]))
+  const shares = new Map<string | undefined, { topic: string; partitions: number[] }[]>()
+  for (const { topic, partition, name } of owners.size > 0 ? partitionsOf(topics) : []) {
+    const id = owners.get(name)
+    const last = shares.get(id)?.at(-1)
+    if (last?.topic === topic) last.partitions.push(partition)
+    else append(shares, id, { topic, partitions: [partition] })
+  }
+  return shares
 }
 
 const specOf = ({ partitions, racks = [], spec }: Topic): TopicSpec =>

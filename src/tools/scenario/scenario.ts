@@ -50,10 +50,18 @@ export interface Scenario {
 /** The version that a step deploys, if it is part of a deploy. */
 export const deployTo = (step: Step) => step.map(action => ('to' in action ? action.to : undefined)).find(Boolean)
 
-export const partitionsOf = (topics: readonly Topic[]) =>
-  topics.flatMap(({ topic, partitions }) =>
-    Array.from({ length: partitions }, (_, partition) => ({ topic, partition, name: `${topic}-${partition}` })),
-  )
+/** Most steps keep the list of topics, and a deploy of a large group has hundreds of them. */
+const listed = new WeakMap<readonly Topic[], readonly { topic: string; partition: number; name: string }[]>()
+
+export function partitionsOf(topics: readonly Topic[]) {
+  const all =
+    listed.get(topics) ??
+    topics.flatMap(({ topic, partitions }) =>
+      Array.from({ length: partitions }, (_, partition) => ({ topic, partition, name: `${topic}-${partition}` })),
+    )
+  listed.set(topics, all)
+  return all
+}
 
 /** Returns the service at the start (index 0) and after each step. Throws if an action is impossible. */
 export function servicesOf({ start, steps }: Scenario): Service[] {
