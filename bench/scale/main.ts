@@ -34,7 +34,7 @@ const units = {
   crashes: 'crashes',
   megabytes: 'peak memory of a process, MB',
   heapMegabytes: 'largest heap after a garbage collection, MB',
-  stallMs: 'longest stall of an event loop, ms',
+  stallMs: 'longest stall of an event loop, CPU ms',
 }
 
 const rows: Record<string, (keyof Step)[]> = {

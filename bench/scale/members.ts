@@ -1,14 +1,31 @@
 /** A child process that `npm run bench:scale` measures. It runs several consumers, all members of one large group. */
-import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Consumer } from 'kafkajs'
 import { now } from '../../test/support/wait'
 import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
 
-const loopDelay = monitorEventLoopDelay({ resolution: 20 })
 const consumers: Consumer[] = []
 /** Each member's latest GROUP_JOIN event. */
 const lastJoins = new Map<string, { name: string; at: number; partitions: string[] }>()
 let crashes = 0
+let stallMs = 0
+
+/**
+ * Notes the most CPU time that the main thread has used between two ticks of a timer. By the clock, a stall would mostly
+ * be the wait for a core, which ten processes and a broker share.
+ */
+function watchStalls(): void {
+  function threadMs() {
+    const { user, system } = (process as unknown as { threadCpuUsage(): NodeJS.CpuUsage }).threadCpuUsage()
+    return (user + system) / 1000
+  }
+  let before = threadMs()
+  setInterval(() => {
+    const after = threadMs()
+    stallMs = Math.max(stallMs, after - before)
+    before = after
+  }, 10)
+}
+let isWatching = false
 
 async function startMember(name: string, target: Target, topics: string[]): Promise<void> {
   const consumer = consumerOf({ ...target, clientId: name })
@@ -42,8 +59,9 @@ const commands = {
   },
   async start({ names, topics, ...target }: Target & { names: string[]; topics: string[] }) {
     const started = names.map(name => startMember(name, target, topics))
-    // Event loop delays are measured only from here on, so that loading the package does not count as a delay.
-    loopDelay.enable()
+    // Stalls are measured only from here on, so that loading kafkajs does not count as one.
+    if (!isWatching) watchStalls()
+    isWatching = true
     await Promise.all(started)
   },
   async leave() {
@@ -57,9 +75,9 @@ const commands = {
   joins: () => [...lastJoins.values()],
   /** `stallMs` is the longest since the previous call. */
   usage() {
-    const stallMs = loopDelay.max / 1e6
-    loopDelay.reset()
-    return { stallMs, megabytes: peakMegabytes(), cpuSeconds: cpuSeconds(), crashes }
+    const usage = { stallMs, megabytes: peakMegabytes(), cpuSeconds: cpuSeconds(), crashes }
+    stallMs = 0
+    return usage
   },
 }
 export type MembersCommands = typeof commands

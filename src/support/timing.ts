@@ -52,16 +52,8 @@ export const yieldToEventLoop = (): Promise<void> => new Promise(resolve => time
 /** A condition variable: waiters check their condition again after each `notify()`. */
 export class Condition {
   private readonly waiters = new Set<() => void>()
-  /** Those that a routine change does not concern. */
-  private readonly calmWaiters = new Set<() => void>()
 
   notify(): void {
-    this.notifyOfRoutine()
-    if (this.calmWaiters.size > 0) for (const wake of this.calmWaiters) wake()
-  }
-
-  /** Like `notify()`, for a change that comes with each batch. It does not end a wait that `ignoresRoutine`. */
-  notifyOfRoutine(): void {
     if (this.waiters.size > 0) for (const wake of this.waiters) wake()
   }
 
@@ -74,8 +66,8 @@ export class Condition {
   }
 
   /** Resolves at the next `notify()`, or after `ms`. */
-  wait(ms = Number.POSITIVE_INFINITY, ignoresRoutine = false): Promise<void> {
-    const waiters = ignoresRoutine ? this.calmWaiters : this.waiters
+  wait(ms = Number.POSITIVE_INFINITY): Promise<void> {
+    const { waiters } = this
     return new Promise(resolve => {
       const wake = () => {
         timers.clearTimeout(timer)

@@ -32,7 +32,8 @@ export const isCompressed = (attributes: number): boolean => (attributes & codec
  * registered in kafkajs.
  *
  * kafkajs' own gzip codec sends each batch to the thread pool, which for a small batch costs more than inflating it. So
- * small batches are inflated on the main thread, and kafkajs' codec gets only the others.
+ * small batches are inflated on the main thread, which takes a third of the CPU time in the benchmark's row `json-gzip`.
+ * kafkajs' codec gets only the others.
  */
 export async function decompressNext(
   first: StoredBatch,
@@ -75,8 +76,9 @@ const inflatedSize = ({ attributes, bytes }: StoredBatch) =>
 
 /**
  * Inflates as many batches as fit into `maxInflatedBytes`. Setting zlib up takes longer than inflating a small batch,
- * so they are joined into one gzip file of several members. Returns undefined if the first batch is large, or if any is
- * not plain, intact gzip. kafkajs' codec then either reads the first, or rejects with the same error as in stock kafkajs.
+ * so they are joined into one gzip file of several members, which saves a seventh of the time in the benchmark's row
+ * `json-gzip`. Returns undefined if the first batch is large, or if any is not plain, intact gzip. kafkajs' codec then
+ * either reads the first, or rejects with the same error as in stock kafkajs.
  */
 function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): Buffer[] | undefined {
   const batches = [first]

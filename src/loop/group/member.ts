@@ -174,9 +174,7 @@ export class Member {
       } else ownership.releaseIdle()
       const joinsAt = membership.rejoinReason ? this.joinsAt : Number.POSITIVE_INFINITY
       if (now() >= joinsAt) return
-      // This loop looks at all partitions, so a handler's return wakes it only if it may be waiting for that.
-      const isCalm = !membership.rejoinReason && owed.length + partitions.draining.length === 0
-      await waits.forChange(Math.min(joinsAt, staying ? this.consumer.staysUntil(staying) : joinsAt) - now(), isCalm)
+      await waits.forChange(Math.min(joinsAt, staying ? this.consumer.staysUntil(staying) : joinsAt) - now())
     }
   }
 

@@ -19,8 +19,8 @@ export class Waits {
   }
 
   /** Waits for the next change of the membership or of the handlers, for at most `ms`. */
-  async forChange(ms?: number, ignoresHandlers = false): Promise<void> {
-    if (this.interruptions.length === 0) await this.changed.wait(ms, ignoresHandlers)
+  async forChange(ms?: number): Promise<void> {
+    if (this.interruptions.length === 0) await this.changed.wait(ms)
     this.throwIfInterrupted()
   }
 

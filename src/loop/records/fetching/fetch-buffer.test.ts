@@ -1,6 +1,9 @@
+import { randomBytes } from 'node:crypto'
 import { expect, jest, test } from '@jest/globals'
+import type { FetchedPartition } from '../../../cluster/requests'
 import { pass } from '../../group/testing/fake-timers'
-import { fakeRun, records } from '../testing/fake-run'
+import { fakeRun, records, slicesOf } from '../testing/fake-run'
+import { minMovedBytes } from './fetch-buffer'
 
 test.each([{ maxBytesPerPartition: 50 }, { maxBytes: 50 }])('responses are merged into batches of %p', async limit => {
   const { buffer, cursor, partition } = fakeRun(limit).a
@@ -26,6 +29,22 @@ test.each([4, 5])('a batch that ends at %i, not after the fetch offset, advances
   a.cursor.sought(5n)
   a.cursor.recordsFetched(records(0, end))
   expect(a.buffer.fetchOffset).toBe(6n)
+})
+
+test('a large buffer whose memory has moved is decoded whole, and still counts', async () => {
+  const slice = jest.fn((_topic: string, from: bigint, _fetched: FetchedPartition) => slicesOf(from, 1, 1))
+  const { buffer, cursor } = fakeRun({ slice }).a
+  const bytes = randomBytes(minMovedBytes + 2)
+  const memory = Uint8Array.from(bytes).buffer
+  // Node 20 lacks the method.
+  if (!('transfer' in memory))
+    Object.assign(memory, { transfer: () => structuredClone(memory, { transfer: [memory] }) })
+  cursor.recordsFetched(records(0, 1, { records: Buffer.from(memory, 1, minMovedBytes) }))
+  buffer.decodeAhead()
+  buffer.decodeAhead()
+  await buffer.take()
+  expect(slice.mock.calls.map(([, , { records }]) => records.equals(bytes.subarray(1, -1)))).toEqual([true])
+  expect([memory.byteLength, buffer.openBytes, buffer.waitingBytes]).toEqual([0, minMovedBytes, 0])
 })
 
 test('records are decoded ahead once, and an error of that is thrown when they are taken', async () => {

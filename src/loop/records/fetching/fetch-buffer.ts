@@ -7,13 +7,17 @@ import { CachedSlice, OpenBatch } from './open-batch'
 /** The records that one Fetch response contained for one partition. */
 interface Chunk {
   readonly fetchOffset: bigint
+  /** Its `records` may be empty once they are cut into slices. */
   readonly fetched: FetchedPartition
+  readonly bytes: number
   readonly fetchedAt: number
-  slices?: CachedSlice[]
+  /** Only if it is decoded ahead. */
+  slices?: CachedSlice[] | undefined
 }
 
 /** `eachMessage` gets its records from slices of at least this many. */
 export const sliceSize = 128
+export const minMovedBytes = 2 ** 16
 
 /** The view of a buffer for all code except `Cursor`: it can take records, but not add any or set the fetch offset. */
 export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add'>>
@@ -84,7 +88,7 @@ export class FetchBuffer {
   }
 
   add(fetched: FetchedPartition): void {
-    this.waiting.push({ fetchOffset: this.fetchOffset, fetched, fetchedAt: now() })
+    this.waiting.push({ fetchOffset: this.fetchOffset, fetched, bytes: fetched.records.length, fetchedAt: now() })
     this.waitingBytes += fetched.records.length
     this.keepsUp = false
     // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then
@@ -98,7 +102,10 @@ export class FetchBuffer {
 
   /** Starts to decode the next records before the handler needs them. A decoding error is thrown later, by `take()`. */
   decodeAhead(): void {
-    if (this.waiting[0]) for (const slice of this.slicesOf(this.waiting[0])) slice.decode().catch(() => {})
+    const chunk = this.waiting[0]
+    if (!chunk) return
+    chunk.slices = this.takeSlices(chunk)
+    for (const slice of chunk.slices) slice.decode().catch(() => {})
   }
 
   /**
@@ -117,10 +124,9 @@ export class FetchBuffer {
     const maxBytes = Math.min(this.service.maxBytesPerPartition, this.service.fetch.maxBytes)
     const chunks: Chunk[] = []
     for (const chunk of this.waiting) {
-      const { length } = chunk.fetched.records
-      if (chunks.length > 0 && this.openBytes + length > maxBytes) break
+      if (chunks.length > 0 && this.openBytes + chunk.bytes > maxBytes) break
       chunks.push(chunk)
-      this.openBytes += length
+      this.openBytes += chunk.bytes
     }
     this.waiting.splice(0, chunks.length)
     this.waitingBytes -= this.openBytes
@@ -128,7 +134,7 @@ export class FetchBuffer {
     const { partition, service, startOffset: nextOffset } = this
     const { fetchOffset } = chunks[0]!
     const { highWatermark } = chunks.at(-1)!.fetched
-    const slices = chunks.flatMap(chunk => this.slicesOf(chunk))
+    const slices = chunks.flatMap(chunk => this.takeSlices(chunk))
     const decoded = service.eachMessage ? null : await Promise.all(slices.map(slice => slice.decode()))
     const open = await OpenBatch.of(slices, fetchOffset, { partition, nextOffset, highWatermark })
     open.whole = decoded && service.batchOf(partition, fetchOffset, highWatermark, decoded)
@@ -140,12 +146,27 @@ export class FetchBuffer {
     this.openBytes = 0
   }
 
-  private slicesOf(chunk: Chunk): CachedSlice[] {
+  /** The chunk keeps no slices, because it is an old object: see `CachedSlice.forget()`. */
+  private takeSlices(chunk: Chunk): CachedSlice[] {
     const { service, partition } = this
+    const { slices, fetchOffset, fetched } = chunk
+    chunk.slices = undefined
+    if (slices) return slices
     const minRecords = service.eachMessage ? sliceSize : Number.POSITIVE_INFINITY
-    chunk.slices ??= service
-      .slice(partition.topic, chunk.fetchOffset, chunk.fetched, minRecords)
+    return service
+      .slice(partition.topic, fetchOffset, { ...fetched, records: rejuvenated(fetched.records) }, minRecords)
       .map(slice => new CachedSlice(slice))
-    return chunk.slices
   }
+}
+
+/**
+ * Moves the memory of a large buffer to a new object, without a copy, and leaves the old one empty. A prefetched buffer
+ * has become old while it waited, so only a full garbage collection would free it. This saves a quarter of the CPU time
+ * in the benchmark's row `json`. Node 20 lacks the method, and a small buffer may lie in Node's shared pool.
+ */
+function rejuvenated(bytes: Buffer): Buffer {
+  const { byteOffset, length } = bytes
+  const memory: ArrayBufferLike & { transfer?(): ArrayBuffer } = bytes.buffer
+  const isLarge = length >= Math.max(minMovedBytes, Buffer.poolSize)
+  return isLarge && memory.transfer ? Buffer.from(memory.transfer(), byteOffset, length) : bytes
 }

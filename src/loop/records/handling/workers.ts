@@ -91,7 +91,7 @@ export class Workers {
     } finally {
       turnEnded()
       run.turns.delete(state.name)
-      run.membership.changed.notifyOfRoutine()
+      run.membership.changed.notify()
     }
     this.seeks.update(state)
     if (run.service.autoCommit && this.isCommitDueOrWake(state)) {
