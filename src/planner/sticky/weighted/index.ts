@@ -7,6 +7,8 @@ import { WeightedGroup } from './weighted-group'
 /** Nearly every search ends within this many attempts. One that does not is going round in a circle. */
 const attemptsPerTry = 5
 const maxAttempts = 100
+/** After so many attempts times partitions, the second best plan will do. A clock would make plans differ. */
+const patience = 20_000
 
 /**
  * Balances the loads of the `planned` members. Each other member keeps the partitions that it owns, and gains none.
@@ -33,7 +35,8 @@ export function* planWeighted(
     if (!next.includes(nobody) || next.every((m, p) => m === owner[p])) return plan
     owner = attempt % attemptsPerTry === 0 ? freeSome(next, planned, attempt) : next
     const second = yield* balance(weighted, owner)
-    if (owner === next && next.every((m, p) => m === nobody || m === second[p])) secondBest ??= plan
+    if (owner === next && next.every((m, p) => m === nobody || m === second[p])) secondBest = plan
+    if (secondBest && attempt * plan.length >= patience) break
     plan = second
   }
   return secondBest ?? plan
