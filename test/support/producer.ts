@@ -15,6 +15,9 @@ export class SteadyProducer {
   readonly acked = new Map<string, RecordAt & { at: number }>()
   /** When the latest record was acknowledged, in ms of `now()`. */
   ackedAt = 0
+  /** A partition that gets one of `every` so many records, besides its turns. */
+  busy: { topic: string; partition: number; every: number } | null = null
+  private written = 0
   private loop: Promise<void> | undefined
   private running = false
   private turn = 0
@@ -71,7 +74,12 @@ export class SteadyProducer {
       Array.from({ length }, (_, partition) => ({ topic, partition, value: 'x' })),
     )
     const length = Math.max(1, Math.round((this.perSecond * this.everyMs) / 1000))
-    const records = Array.from({ length }, () => partitions[this.turn++ % partitions.length]!)
+    const { busy } = this
+    const records = Array.from({ length }, () =>
+      busy && this.written++ % busy.every === 0
+        ? { topic: busy.topic, partition: busy.partition, value: 'x' }
+        : partitions[this.turn++ % partitions.length]!,
+    )
     const topicMessages = [...groupBy(records, ({ topic }) => topic)].map(([topic, messages]) => ({ topic, messages }))
     for (const { topicName: topic, partition, baseOffset } of await producer.sendBatch({ topicMessages })) {
       this.ackedAt = now()
