@@ -121,7 +121,7 @@ test('every field of the log lines is in the tables', () => {
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
 
-const loggedEvent = /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g
+const loggedEvent = /(?:\bevent: |reporter\??\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g
 
 test('every event that is logged is in the table of docs/monitoring.md, and nothing else is', () => {
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
