@@ -2,6 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import { t } from '../loop/group/testing/fake-group'
 import { useFakeTimers } from '../loop/group/testing/fake-timers'
 import { maxRanges, type TopicRanges } from '../support/ranges'
+import { now } from '../support/timing'
 import { KnownTopics } from './known-topics'
 
 const hour = 3_600_000
@@ -57,6 +58,15 @@ test('the commits of a deleted topic do not hold for partitions that are added t
   expect(idsWhere('isNew')).toEqual([2, 3, 4, 5, 6])
 })
 
+test('each growth is forgotten in its own time', () => {
+  const { see, idsWhere } = member()
+  for (const size of [5, 7]) {
+    see(size)
+    jest.advanceTimersByTime(200_000)
+  }
+  expect(idsWhere('isNew')).toEqual([5, 6])
+})
+
 test('metadata that may be old neither set a first size nor lower one', () => {
   const { added, see, idsWhere } = member()
   for (const size of [2, 4]) see(size, true)
@@ -90,7 +100,7 @@ test('a partition can have had an owner once a round has passed with it, in the 
 
 test('a handled partition is untold until an assignment repeats it, and hearing it again does not prolong it', () => {
   const { added, round, idsWhere } = member()
-  added.noteOwnHandled('t', 5)
+  added.noteOwnHandled('t', 5, now())
   round([])
   expect(added.hasUntold).toBe(true)
   const handled: TopicRanges[] = [{ topic: 't', ranges: [[4, 5]] }]
@@ -104,6 +114,6 @@ test('a handled partition is untold until an assignment repeats it, and hearing 
 
 test('only a limited number of ranges is sent', () => {
   const { added } = member()
-  for (let id = 0; id < 1000; id += 2) added.noteOwnHandled('t', id)
+  for (let id = 0; id < 1000; id += 2) added.noteOwnHandled('t', id, now())
   expect(added.handled[0]!.ranges).toHaveLength(maxRanges)
 })

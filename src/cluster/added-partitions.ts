@@ -8,11 +8,10 @@ import { nameOf } from './by-topic'
  */
 const rememberedMs = 300_000
 
-/** A topic's partition count, the count `before` partitions were added, and when that was seen. */
+/** A topic's partition count, and for each recent growth the count `before` it and when it was seen, oldest first. */
 interface Growth {
   readonly size: number
-  readonly before: number
-  readonly at: number
+  readonly steps: readonly { readonly before: number; readonly at: number }[]
 }
 
 /**
@@ -78,7 +77,7 @@ export class AddedPartitions {
   /** A topic's partition count before partitions were added, or its current count once that is long ago. */
   oldSize(topic: string): number | undefined {
     const growth = this.growths.get(topic)
-    return growth && (this.isRecent(growth.at) ? growth.before : growth.size)
+    return growth && (growth.steps.find(({ at }) => this.isRecent(at))?.before ?? growth.size)
   }
 
   /**
@@ -86,18 +85,23 @@ export class AddedPartitions {
    * partition that they lack may have records that are older than the group.
    */
   noteSize(topic: string, size: number, mayBeOld = false): void {
-    if (mayBeOld && !this.growths.has(topic)) return
-    // A topic that has shrunk was deleted and created again, so what is known of its partitions no longer holds.
-    if (!mayBeOld && size > 0 && size < (this.oldSize(topic) ?? 0))
-      for (const known of [this.growths, this.committed, this.handledByTopic]) known.delete(topic)
-    if (size > (this.growths.get(topic)?.size ?? 0))
-      this.growths.set(topic, { size, before: this.oldSize(topic) ?? size, at: now() })
+    const known = this.growths.get(topic)
+    if (size === 0 || size === known?.size || (mayBeOld && !(known && size > known.size))) return
+    if (known && size > known.size) {
+      const steps = [...known.steps.filter(({ at }) => this.isRecent(at)), { before: known.size, at: now() }]
+      this.growths.set(topic, { size, steps })
+      return
+    }
+    // A topic that has shrunk was recreated, unless a broker lags. In doubt, its added partitions are new again.
+    if (known) for (const each of [this.committed, this.handledByTopic]) each.delete(topic)
+    if (!known || size < this.oldSize(topic)!) this.growths.set(topic, { size, steps: [] })
   }
 
   /** Lets the topic's first `size` partitions count as old. */
   age(topic: string, size: number): void {
     const growth = this.growths.get(topic)
-    if (growth && size > growth.before) this.growths.set(topic, { ...growth, before: size })
+    const steps = growth?.steps.map(({ before, at }) => ({ before: Math.max(before, size), at }))
+    if (steps) this.growths.set(topic, { ...growth!, steps })
   }
 
   forgetSizes(): void {
@@ -110,6 +114,11 @@ export class AddedPartitions {
 
   private isRecent(at: number | undefined): boolean {
     return at !== undefined && now() - at <= rememberedMs + 2 * this.cluster.maxAgeMs
+  }
+
+  /** Another member may have seen the growth `maxAgeMs` later, and so remembers it for that much longer. */
+  private isRecentToAny(at: number | undefined): boolean {
+    return at !== undefined && this.isRecent(at + this.cluster.maxAgeMs)
   }
 
   // ---- Commits
@@ -128,12 +137,12 @@ export class AddedPartitions {
   /** Whether a member without `autoCommit` has finished a record of the partition, and then given it up in order. */
   wasHandled(topic: string, id: number): boolean {
     const entry = this.handledByTopic.get(topic)
-    return this.isRecent(entry?.at) && includes(entry!.ranges, id)
+    return this.isRecentToAny(entry?.at) && includes(entry!.ranges, id)
   }
 
   /** All that `wasHandled`. Each member repeats it, because any of them can become the leader. */
   get handled(): TopicRanges[] {
-    const recent = [...this.handledByTopic.values()].filter(({ at }) => this.isRecent(at))
+    const recent = [...this.handledByTopic.values()].filter(({ at }) => this.isRecentToAny(at))
     return recent.map(({ topic, ranges }) => ({ topic, ranges: ranges.slice(0, maxRanges) }))
   }
 
@@ -149,8 +158,9 @@ export class AddedPartitions {
     return this.untold.some(({ topic, id }) => this.wasHandled(topic, id))
   }
 
-  noteOwnHandled(topic: string, id: number): void {
-    if (this.wasHandled(topic, id)) return
+  /** @param toldAt when the partition was last said to be added. If that is long ago, nobody takes it for new any more */
+  noteOwnHandled(topic: string, id: number, toldAt: number): void {
+    if (this.wasHandled(topic, id) || !this.isRecentToAny(toldAt)) return
     this.noteHandled([{ topic, ranges: [[id, id]] }])
     this.untold.push({ topic, id })
   }
@@ -158,7 +168,7 @@ export class AddedPartitions {
   noteHandled(lists: readonly TopicRanges[]): void {
     for (const { topic, ranges: more } of lists) {
       const entry = this.handledByTopic.get(topic)
-      const known = this.isRecent(entry?.at) ? entry!.ranges : none
+      const known = this.isRecentToAny(entry?.at) ? entry!.ranges : none
       const ranges = union(known, more)
       // Hearing the same again does not prolong it.
       if (String(ranges) !== String(known)) this.handledByTopic.set(topic, { topic, ranges, at: now() })

@@ -66,7 +66,7 @@ export class PlainAssigner {
     })
     this.member = new PlainMember(parts)
     this.rounds = new RepeatedRounds(this.assignment.subscription, this.metadata)
-    this.starts = new Starts(this.metadata)
+    this.starts = new Starts(this.metadata, reporter.groupId)
 
     wrap(cluster, 'findGroupCoordinator', async (find, options) => this.observe(await find(options)))
     // kafkajs passes its coordinator in, to get a new one for its commits.

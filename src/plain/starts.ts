@@ -30,7 +30,10 @@ export class Starts {
   private readonly fetched = new Set<string>()
   private hasSeenCommit = false
 
-  constructor(private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'added'>) {}
+  constructor(
+    private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'added'>,
+    private readonly groupId: string,
+  ) {}
 
   /** For a `run()` of the service, which may have reset or deleted the group's offsets since its `stop()`. */
   beginAnew(): void {
@@ -49,11 +52,19 @@ export class Starts {
     if (due.length > 0) this.readSizes(due, coordinator).catch(() => {})
   }
 
-  private async readSizes(topics: string[], coordinator: Broker): Promise<void> {
-    for (const { topic, partitionMetadata } of (await requestMetadata(coordinator, topics)).topicMetadata) {
-      this.metadata.added.noteSize(topic, partitionMetadata.length)
-      this.lastSizes.set(topic, partitionMetadata.length)
+  private async readSizes(names: string[], coordinator: Broker): Promise<void> {
+    const { added } = this.metadata
+    const topics = []
+    for (const { topic, partitionMetadata } of (await requestMetadata(coordinator, names)).topicMetadata) {
+      const size = partitionMetadata.length
+      added.noteSize(topic, size)
+      this.lastSizes.set(topic, size)
+      const partitions = partitionMetadata.map(({ partitionId }) => ({ partition: partitionId }))
+      if (size > (added.oldSize(topic) ?? size)) topics.push({ topic, partitions })
     }
+    // kafkajs asks only for the offsets of this member's partitions, and an idle member has none.
+    if (topics.length > 0 && !this.hasSeenCommit)
+      await this.watchOffsets(coordinator.offsetFetch({ groupId: this.groupId, topics }))
   }
 
   readonly fetchTopicsOffset: Step<KafkaJSCluster['fetchTopicsOffset']> = async (lookUp, queries) => {
@@ -101,7 +112,7 @@ export class Starts {
     for (const { topicName, partitions } of this.hasSeenCommit ? [] : (response as KafkaJSFetchResponse).responses)
       for (const { partition, messages } of partitions) {
         const name = nameOf(topicName, partition)
-        if (messages.length > 0 && this.positions.delete(name)) this.fetched.add(name)
+        if (messages.length > 0 && this.positions.has(name)) this.fetched.add(name)
       }
   }
 

@@ -20,7 +20,7 @@ export function createGroup(
   const assignedCalls = new AssignedCalls()
   const callbacks = new Callbacks(reporter, assignedCalls)
   /** For each partition that was given up since the last round, the last record that a handler got, and when. */
-  const givenUp = new Map<string, { readonly last: bigint; readonly generation: number }>()
+  const givenUp = new Map<string, Readonly<{ last: bigint; generation: number; wasAlone: boolean }>>()
   return { ...assignment, cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, inBackground } as const
 }
 

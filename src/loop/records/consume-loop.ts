@@ -152,7 +152,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.run.partitions.delete(name)
       // Free the buffer now. The service may still hold a handler's payload, whose functions keep `state` in memory.
       state.cursor.abandoned()
-      this.lookups.ownTransactions.drop(state)
+      this.lookups.ownTransactions.drop(state, this.run.membership.lastRound!)
       this.seeks.drop(state)
       this.commits.drop(state)
       this.retries.endStreak(state)
@@ -173,6 +173,11 @@ export class ConsumeLoop implements PartitionConsumer {
   flush(partitions: readonly Partition[]): Promise<void> {
     const states = partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? [])
     return makeLastCommits(states, this)
+  }
+
+  released(partitions: readonly Partition[]): void {
+    for (const state of partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? []))
+      this.starts.released(state)
   }
 
   keepsFailing(): boolean {

@@ -12,7 +12,6 @@ export async function makeLastCommits(
   states: readonly PartitionState[],
   { seeks, starts, commits }: { seeks: Seeks; starts: Starts; commits: Commits },
 ): Promise<void> {
-  for (const state of states) starts.noteIfHandled(state)
   for (const state of states) seeks.releasing(state)
   commits.autoCommitIdlePartitions()
   for (const state of states) starts.releasing(state)

@@ -18,9 +18,6 @@ import { Events } from './events'
 import { RebalanceEvents } from './rebalance-events'
 import { serviceOf } from './service'
 
-/** How long a stop waits for the round of `tellHandled()`, once the other members can have noticed it. */
-const lastRoundMs = 2000
-
 export interface RunListener {
   /** Called when the consumer has joined its group for the first time in this run, and begins to consume. */
   started(): void
@@ -164,26 +161,10 @@ export class Run {
     this.member.handOver.stop()
     this.ending ??= this.loop
       .stop()
-      .then(() => this.tellHandled())
       .then(() => this.member.stop())
       .then(() => this.loop.fetcherStopped)
       .finally(() => (this.hasEnded = true))
     return this.ending
-  }
-
-  /**
-   * A LeaveGroup carries no data. So a member that has handled added partitions in a group without commits joins a last
-   * round, or their next owner would read them from their beginning again.
-   */
-  private async tellHandled(): Promise<void> {
-    const { membership, loop, records } = this
-    const { added } = this.group.cluster
-    if (!membership.isActive || !membership.hasLease) return
-    for (const state of records.partitions.values()) loop.starts.noteIfHandled(state)
-    if (!added.hasUntold) return
-    membership.rejoin('this member has read added partitions, and is about to stop')
-    const deadline = now() + membership.options.heartbeatIntervalMs + lastRoundMs
-    await membership.changed.until(() => !added.hasUntold || !membership.isActive, deadline)
   }
 
   private joined(round: Round, assignedTopics: readonly string[]): void {

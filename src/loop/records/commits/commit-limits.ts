@@ -33,11 +33,20 @@ export class CommitLimits {
   /**
    * Whether a handler may get further records. If not, its worker must not wait for the commit: a rebalance waits for
    * the workers, and the commit may need that rebalance.
+   *
+   * @param own the partition of the worker that asks; none for a worker that is idle
    */
-  allowRecordsOrWake(): boolean {
-    if (!this.areReached) return true
+  allowRecordsOrWake(own?: PartitionState): boolean {
+    if (!this.areReached || this.hasWorkerLeft(own)) return true
     if (!this.isWakeDue) this.run.inBackground(() => this.wakeAtNextOutcome())
     return false
+  }
+
+  /** In kafkajs, each worker waits for its own commit, and the others go on. So each pending partition stands for one. */
+  private hasWorkerLeft(own: PartitionState | undefined): boolean {
+    const { queue, run } = this
+    if (queue.isStalled || (own && queue.latest(own.name))) return false
+    return queue.names.filter(name => !run.turns.has(name)).length < run.idleWorkers + (own ? 1 : 0)
   }
 
   get areReached(): boolean {

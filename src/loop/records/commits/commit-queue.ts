@@ -97,6 +97,11 @@ export class CommitQueue {
     return this.isIdle && this.queued.size === 0
   }
 
+  /** The partitions that have a commit queued or in flight. */
+  get names(): string[] {
+    return [...new Set([...this.queued.keys(), ...this.inFlight.keys()])]
+  }
+
   get oldestFailure(): CommitFailure | undefined {
     const failures = [...this.queued.values(), ...this.inFlight.values()].flatMap(({ failure }) => failure ?? [])
     return failures.sort((a, b) => a.since - b.since)[0]

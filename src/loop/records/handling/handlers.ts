@@ -21,6 +21,10 @@ export const graceMs = 3000
 /** Parsing a string as a number first is faster, and exact for up to 15 digits. */
 const parseOffset = (offset: string) => BigInt(offset.length < 16 ? Number(offset) : offset)
 
+/** Whether the positions that a handler has resolved are those after each record of the batch, in any order. */
+const isEachOnce = (positions: readonly bigint[], { size, firstOffset }: BatchSummary): boolean =>
+  positions.length === size && new Set(positions.filter(position => position > firstOffset)).size === size
+
 /**
  * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage`
  * for a series of messages. `Workers` makes a new instance each time that a worker takes a partition.
@@ -64,7 +68,7 @@ export class HandlerTurn implements Turn {
     const { state, run } = this
     if (this.checkedAt !== this.progressAt && !run.membership.mayConsume) return false
     this.checkedAt = this.progressAt
-    if (!this.commits.limits.allowRecordsOrWake()) return false
+    if (!this.commits.limits.allowRecordsOrWake(state)) return false
     return run.isWantedOrWake(state) && !state.awaitsEvents && !state.cursor.lookup && !this.seeks.has(state)
   }
 
@@ -117,6 +121,7 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const { cursor } = state
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
+    const resolved: bigint[] = []
     state.committed.delivering(cursor.knownPosition, afterLast)
     await run.service.eachBatch!({
       batch,
@@ -124,6 +129,7 @@ export class HandlerTurn implements Turn {
       pause,
       resolveOffset: (offset: unknown) => {
         const next = offsetOf({ offset }) + 1n
+        resolved.push(next)
         // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves
         // the control records that follow it.
         this.resolve(next >= afterLast && next < rest.nextOffset ? rest.nextOffset : next)
@@ -135,7 +141,8 @@ export class HandlerTurn implements Turn {
       // batch but resolve its last offset anyway. Committing that offset would lose the skipped records.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
     })
-    if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
+    const mayHaveSkipped = this.wasToldToReturn && !(this.isOutOfOrder && isEachOnce(resolved, rest))
+    if (run.service.eachBatchAutoResolve && !mayHaveSkipped) commits.resolve(state, rest.nextOffset)
     run.handledAt = now()
     state.buffer.closeBatch()
     // Fetch unresolved records again instead of reusing them. The handler may have modified the message objects, or may

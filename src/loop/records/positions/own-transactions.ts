@@ -18,17 +18,17 @@ export class OwnTransactions {
   /** @param givenUp outlasts the run, because a transaction may stay open across `stop()` or a CRASH */
   constructor(private readonly givenUp: Group['givenUp']) {}
 
-  drop(state: PartitionState): void {
+  drop(state: PartitionState, { generation, plan }: Round): void {
     const last = state.committed.lastDelivered ?? this.regained.get(state)
-    if (last !== undefined) this.givenUp.set(state.name, { last, generation: state.partition.generation })
+    if (last !== undefined) this.givenUp.set(state.name, { last, generation, wasAlone: plan?.members === 1 })
   }
 
-  roundEnded(states: ReadonlyMap<string, PartitionState>, round: Pick<Round, 'generation' | 'plan'>): void {
-    // Between two runs, any further round may have given the partition to another member. But a group whose only member
-    // leaves has a generation without members.
-    const rounds = round.plan?.members === 1 ? 2 : 1
-    for (const [name, { last, generation }] of this.givenUp) {
+  roundEnded(states: ReadonlyMap<string, PartitionState>, round: Round): void {
+    for (const [name, { last, generation, wasAlone }] of this.givenUp) {
       const state = states.get(name)
+      // Between two runs, any further round may have given the partition to another member. But a group whose only
+      // member leaves has a generation without members.
+      const rounds = wasAlone && round.plan?.members === 1 ? 2 : 1
       const isNext = generation <= round.generation && round.generation <= generation + rounds
       if (state && (isNext || !this.isFirstRound)) this.regained.set(state, last)
     }

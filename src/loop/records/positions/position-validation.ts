@@ -80,8 +80,8 @@ export class PositionValidation {
    * epoch that is too low for the old log, and so must the coordinator, as a leader that is cut off may not know that
    * it was replaced.
    *
-   * An epoch below that of the last record is proof then. If only the leader has changed without a new epoch, the
-   * group's offset must be gone too, because other implementations of the broker may move a leader in that way.
+   * The group must also have no offset, as Kafka deletes those with their topic. If it never had one, only an epoch below
+   * that of the last record counts, because other implementations of the broker may move a leader without a new epoch.
    */
   async findRecreated(leader: Address, states: readonly PartitionState[], { tookMs }: ListedOffsets) {
     const { coordinator } = this.run
@@ -104,7 +104,7 @@ export class PositionValidation {
     const isRecreated = ({ name, log, committed }: PartitionState) => {
       const [epoch, current, offset] = [epochs.get(log)!, leaderships.get(name), offsets.get(name)]
       if (current?.leader !== leader.nodeId || current.leaderEpoch !== epoch) return false
-      return epoch < log.epoch || (committed.offset !== null && !errorOf(offset) && Number(offset!.offset) < 0)
+      return !errorOf(offset) && Number(offset!.offset) < 0 && (committed.offset !== null || epoch < log.epoch)
     }
     return new Set(confirmed.filter(isRecreated))
   }
@@ -174,7 +174,7 @@ export class PositionValidation {
   ) {
     const { cluster } = this.run
     const none = new Map<string, never>()
-    const asked = states.filter(({ log }) => log.epoch >= 0)
+    const asked = states.filter(({ log }) => epochOf(log) >= 0)
     if (asked.length === 0) return none
     const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: epochOf(log) }))
     try {

@@ -184,14 +184,17 @@ export class Starts {
   }
 
   /**
-   * Called when the member is about to give the partition up in order. In a group without commits, a new partition of
-   * which a handler has finished a record is then new no longer. After a kill or a lost membership it stays new,
-   * because the service may only have buffered that record.
+   * Implements `PartitionConsumer.released`. In a group without commits, a new partition of which a handler has
+   * finished a record is now new no longer. After a kill, a lost membership or a failed `onPartitionsRevoked` it stays
+   * new, because the service may only have buffered that record.
    */
-  noteIfHandled(state: PartitionState): void {
-    const { cluster, commitMetadata } = this.run
+  released(state: PartitionState): void {
+    const { cluster, coordinator, commitMetadata } = this.run
+    // A static member's successor gets the same assignment, which may list the partition as added however old it is.
+    const toldAt = coordinator.instanceId ? now() : state.assignedAt
     if (!this.added.has(state) || !state.hasUncommitted || commitMetadata.hasSeenCommit) return
-    if (this.commits.refreshed(state).offset === null) cluster.added.noteOwnHandled(state.topic, state.partition.id)
+    if (this.commits.refreshed(state).offset === null)
+      cluster.added.noteOwnHandled(state.topic, state.partition.id, toldAt)
   }
 
   private started(state: PartitionState): void {

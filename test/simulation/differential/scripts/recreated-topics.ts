@@ -24,10 +24,15 @@ async function recreate(sim: Testbed, leader: number) {
 }
 
 const recreated =
-  (elections: number, { isMoved = true, pausedMs = 2000, ...service }: Variant = {}): Script =>
+  (elections: number, { isMoved = true, isDeployed = false, pausedMs = 2000, ...service }: Variant = {}): Script =>
   async testbed => {
     const sim = testbed({ brokers: 3 })
-    const pod = await pausedPod(sim, elections, service)
+    let pod = await pausedPod(sim, elections, service)
+    if (isDeployed) {
+      pod = await pod.consumer.disconnect().then(() => sim.start())
+      await sleep(7000).then(() => pod.consumer.pause([{ topic }]))
+      await sleep(7000)
+    }
     const { leader } = sim.partition()
     await recreate(sim, isMoved ? (leader % 3) + 1 : leader)
     await sleep(pausedMs).then(() => pod.consumer.resume([{ topic }]))
@@ -35,7 +40,13 @@ const recreated =
     sim.check('lost', 30 - new Set(sim.offsets.slice(20)).size, ours => ours === 0)
     sim.check('repeated', sim.offsets.length - 20 - new Set(sim.offsets.slice(20)).size, ours => ours === 0)
   }
-type Variant = { isMoved?: boolean; pausedMs?: number; fromBeginning?: boolean; autoCommit?: boolean }
+type Variant = {
+  isMoved?: boolean
+  isDeployed?: boolean
+  pausedMs?: number
+  fromBeginning?: boolean
+  autoCommit?: boolean
+}
 
 /** Something makes the leader's epoch look too low, although the log is the same. */
 const looksRecreated = (mislead: (sim: Testbed) => unknown, autoCommit = true) =>
@@ -80,12 +91,17 @@ export default {
   'recreated: long before resume()': recreated(2, { pausedMs: 200_000 }),
   'recreated: without fromBeginning': recreated(2, { fromBeginning: false }),
   'recreated: for a service that never commits': recreated(2, { autoCommit: false }),
+  'recreated: for a pod that has read nothing yet': recreated(2, { isDeployed: true }),
+  'recreated: not if one stale broker leads and coordinates': looksRecreated(sim => {
+    sim.cluster.distortEpochEnd = { epoch: -1, end: -1 }
+    staleEpochs(sim)
+  }),
   'recreated: not if the metadata have an old epoch': looksRecreated(staleEpochs),
   'recreated: not if the leader has forgotten the epoch': looksRecreated(sim => {
     sim.cluster.distortEpochEnd = { epoch: -1, end: -1 }
     sim.cluster.moveLeader(sim.partition(), (sim.partition().leader % 3) + 1)
   }),
-  'recreated: not if only the coordinator knows the newest epoch': looksRecreated(onlyTheCoordinatorKnows),
+  'recreated: not if only the coordinator knows the newest epoch': looksRecreated(onlyTheCoordinatorKnows, false),
   'recreated: not if a leader moves without a new epoch': looksRecreated(movesWithoutAnEpoch),
   'recreated: nor then for a service that never commits': looksRecreated(movesWithoutAnEpoch, false),
 } satisfies Scripts
