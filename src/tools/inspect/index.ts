@@ -35,8 +35,8 @@ Predict a rebalance, without changing the group:
   --remove MEMBER           the member with this id leaves; a prefix will do if only one id has it; repeatable
   --partitions topic=N,…    a topic grows to N partitions, or is deleted if N is 0; repeatable
   --strategy NAME           one of ${strategies.join(', ')};
-                            kafkajs is its default assigner, and roundrobin is Kafka's. Default: the group's strategy
-                            if it is one of these, otherwise cooperative-sticky
+                            kafkajs is the assigner of a stock group, and roundrobin is Kafka's. Default: the group's
+                            strategy if it is one of these, otherwise cooperative-sticky
   --claims current|joined   start from the current assignment (default), or from the claims in the last JoinGroup
   --even-topics true|false  pass false if the group runs with evenTopics: false, to balance totals only; default: true
   --reasons                 explain each moved partition

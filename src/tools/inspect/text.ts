@@ -1,12 +1,10 @@
 import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
-import { cooperativeName } from '../../protocol'
-import { list } from '../../report/log-lines'
 import { counted, describePartitions } from '../../report/wording'
 import { maxOf } from '../../support/lists'
 import { printable } from '../../support/printable'
 import { unreadReason } from '../kafkajs-round-robin'
-import type { Deploy } from './deploy'
-import type { Load } from './load'
+import { deployLines } from './deploy-text'
+import { loadLines, short } from './load-text'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { Surplus } from './surplus'
 import type { WhatIf } from './what-if'
@@ -104,8 +102,6 @@ function judgementOf({ best, movesToBest, weight, unevenTopics, evensTopics, opt
   return `which is balanced in ${unevenTopics.length > 0 ? 'the total ' : ''}number of partitions; --load compares their traffic`
 }
 
-const short = (figure: number) => (figure >= 100 ? Math.round(figure) : Number(figure.toPrecision(3)))
-
 const weightText = ({ heaviest, mean }: { heaviest: number; mean: number }) =>
   `the heaviest member has ${short(heaviest)}, and the mean is ${short(mean)}`
 
@@ -177,72 +173,6 @@ function moveText({ before, after, gains, givesUp }: WhatIf['members'][number]):
   const change = `${sizeOf(before)} → ${sizeOf(after)}`.padEnd(9)
   const parts = Object.entries({ 'gives up': givesUp, gets: gains }).filter(([, all]) => sizeOf(all) > 0)
   return `${change}  ${parts.map(([verb, all]) => `${verb} ${describePartitions(all)}`).join('; ') || 'stays as it is'}`
-}
-
-function loadLines(load: Load, { protocol }: GroupReport): string[] {
-  const { seconds, members, advice, limit } = load
-  const width = maxOf(
-    members.map(({ memberId }) => printable(memberId).length),
-    0,
-  )
-  const rows = members.map(({ memberId, perSecond, busiest }) => {
-    const partitions = busiest.map(each => `${each.partition} ${short(each.perSecond)}`).join(', ')
-    return `  ${printable(memberId).padEnd(width)}  ${`${short(perSecond)}`.padStart(7)}${partitions && `  busiest: ${partitions}`}`
-  })
-  const alone = limit && `${limit.partitions.join(' with ')} alone gets ${short(limit.perSecond)} records a second`
-  const remedy = 'spread its keys over more partitions, or make the handler faster'
-  const lines = [
-    `Records a second that arrived in ${seconds} s; the mean is ${short(load.meanPerSecond)}:`,
-    ...rows,
-    '',
-  ]
-  if (load.finding === 'too-few')
-    return [
-      ...lines,
-      `The sample of ${counted(load.records, 'record')} is too small or too unsteady to tell. Raise --seconds, or try at a busier time.`,
-    ]
-  if (!advice)
-    return [
-      ...lines,
-      alone
-        ? `Weights would not help, because ${alone}: ${remedy}.`
-        : 'Weights would gain little: less than a tenth of the heaviest member’s load.',
-    ]
-  const [before, after] = [members[0]!.perSecond, advice.heaviestPerSecond]
-  const gain = `${Math.round(100 * (1 - after / before))}% off the heaviest member, from ${short(before)} to ${short(after)} records a second`
-  return [
-    ...lines,
-    `Weights would take ${gain}, with ${counted(advice.moves, 'move')}.`,
-    ...(alone ? [`That is the limit, because ${alone}. To go lower, ${remedy}.`] : []),
-    ...(advice.idleTopics.length > 0
-      ? [`No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times.`]
-      : []),
-    `Give ${protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'} this option on all members:`,
-    '',
-    `  ${advice.option}`,
-  ]
-}
-
-function deployLines({ pods, partitions, maxSurge, maxUnavailable, strategy, ...deploy }: Deploy): string[] {
-  const own = strategy === 'cooperative-sticky' ? `${strategy}, without handOver()` : strategy
-  const ways = {
-    [{ own: `as it runs now (${own})`, given: `with the strategy ${own}`, unknown: 'as it runs now' }[deploy.basis]]:
-      deploy.now,
-    'with stickyAssignor()': deploy.sticky,
-    'with cooperativeStickyAssignor() and handOver()': deploy.handOver,
-  }
-  const row = (moved: unknown, stopped: unknown, way: string) =>
-    `${`${moved}`.padStart(9)}${`${stopped}`.padStart(9)}  ${way}`
-  const size = `${counted(pods, 'pod')} with ${counted(partitions, 'partition')}`
-  return [
-    `A rolling deploy of ${size}, with maxSurge ${maxSurge} and maxUnavailable ${maxUnavailable}:`,
-    row('moves', 'pauses', '').trimEnd(),
-    ...Object.entries(ways).map(([way, total]) =>
-      total ? row(total.moved, total.stopped, way) : row('?', '?', `${way}: there is no model of its strategy`),
-    ),
-    'Both count partitions. Without hand-overs, they vary with the new member ids and the order of starts and stops.',
-    ...(deploy.hasStaticMembers ? ['A static member that returns within its session timeout moves nothing.'] : []),
-  ]
 }
 
 const range = ({ min, max }: { min: number; max: number }) =>
