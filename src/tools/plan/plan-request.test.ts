@@ -24,6 +24,15 @@ test('cooperative-sticky withholds what another member still holds, and lists wh
   expect([response.withheld, response.revoked]).toEqual([{ B: { t: [2, 3] } }, { A: { t: [2, 3] } }])
 })
 
+test('with weights, the response has the load, and its minimumMoves are those of a plan by weight', () => {
+  const members = [
+    { ...A, owned: { t: [0, 1, 2] } },
+    { ...B, owned: { t: [3, 4, 5] } },
+  ]
+  const response = planFromJson({ strategy: 'sticky', topics: { t: 6 }, weights: { t: { 0: 10 } }, members })
+  expect(response).toMatchObject({ assignment: { A: { t: [0] } }, minimumMoves: 2, load: { heaviest: 10, mean: 7.5 } })
+})
+
 test('minimumMoves gives no share to a member that waits or leaves', () => {
   const { withheld, minimumMoves } = plan(
     'cooperative-sticky',
@@ -112,6 +121,7 @@ test.each<[string, unknown[]]>([
   ['members[0].rack', [withMember({ rack: 'r1' })]],
   ['members[0].owned[0].partition', [withMember({ owned: [{ topic: 't', partition: 0, partitions: [] }] })]],
   ['members[0].leaving', [withMember({ topics: undefined, metadata: 'AAAA', leaving: true })]],
+  ['weights', [[], { t: 0 }, { t: { 0: '10' } }].map(weights => request({ weights }))],
   ['copartitioned', [request({ copartitioned: [] })]],
   ['["even-topics"]', [request({ 'even-topics': false })]],
   ['formatVersion', [0, '1', 99].map(formatVersion => request({ formatVersion }))],

@@ -10,7 +10,7 @@ import type { WeightedGroup } from './weighted-group'
 /** The receiver of a partition has to stay lighter than the giver was, by this share. So has the giver in a trade. */
 export const margin = 0.05
 /** A trade moves several partitions, so the heaviest member has to exceed the mean by this share. */
-export const tolerated = 0.1
+const tolerated = 0.1
 
 /** Gives out the free partitions, and then moves and trades partitions until the rule allows no more. */
 export function* balance(weighted: WeightedGroup, owner: Int32Array): Work<Int32Array> {
@@ -20,14 +20,8 @@ export function* balance(weighted: WeightedGroup, owner: Int32Array): Work<Int32
   // The free partitions move anyway, so first see what they alone can mend.
   for (const movable of [free.toReversed(), weighted.byWeight]) {
     loads.allowMoves(movable)
-    for (let hasChanged = true; hasChanged; ) {
-      hasChanged = false
-      // Both members of a move end lighter than the giver was, so the next heaviest takes the giver's place.
-      for (let i = loads.members.length - 1; i > 0; yield)
-        if (giveAway(loads, loads.members[i]!)) hasChanged = true
-        else i--
-      hasChanged ||= yield* relieveHeaviest(loads)
-    }
+    for (let hasChanged = true; hasChanged; )
+      hasChanged = (yield* moveFromEach(loads)) || (yield* relieveHeaviest(loads))
   }
   return exchangeShares(weighted, owner, loads.owners)
 }
@@ -62,23 +56,42 @@ function exchangeShares({ classOf }: WeightedGroup, owner: Int32Array, plan: Int
   return plan
 }
 
+interface Giver {
+  readonly from: number
+  /** Rules out members that subscribe to nothing that fits. While one member goes on giving, that does not change. */
+  mayTake?: (m: number) => boolean
+}
+
+/** Lets the members give partitions away, always the heaviest that can. Returns whether any has moved. */
+function* moveFromEach(loads: Loads): Work<boolean> {
+  let hasMoved = false
+  let giver: Giver = { from: nobody }
+  // Both members of a move end lighter than the giver was, so the members above `i` stay in their places.
+  for (let i = loads.members.length - 1, steps = 1; i > 0; steps++) {
+    if (giver.from !== loads.members[i]) giver = { from: loads.members[i]! }
+    if (giveAway(loads, giver)) hasMoved = true
+    else i--
+    if (steps % 8 === 0) yield
+  }
+  return hasMoved
+}
+
 /** Moves one partition to the lightest member that may get one. The best one would leave the two equal. */
-function giveAway(loads: Loads, from: number): boolean {
+function giveAway(loads: Loads, giver: Giver): boolean {
+  const { from } = giver
   const { load, members, weighted } = loads
   const list = loads.movable[from]!
-  let mayTake = (_: number) => true
   for (let i = 0; i < members.length; i++) {
     const to = members[i]!
     const room = load[from]! * (1 - margin) - load[to]!
     if (list.length === 0 || room < weighted.weight[list[0]!]!) break
-    if (!mayTake(to)) continue
+    if (giver.mayTake?.(to) === false) continue
     const p = loads.nearest(from, to, room / 2, room / 2)
     if (p !== nobody) {
       loads.move(p, to)
       return true
     }
-    // Subscriptions differ, so most other members may be of no use either.
-    mayTake = weighted.subscribersOf(list.slice(0, loads.countUpTo(list, room)))
+    giver.mayTake = weighted.subscribersOf(list.slice(0, loads.countUpTo(list, room)))
   }
   return false
 }
