@@ -46,3 +46,10 @@ test.each([
   const { buffer } = await stock({ topics, allowAutoTopicCreation }).request.encode()
   expect(Buffer.from(writer.written)).toEqual(buffer)
 })
+
+test('partitions with equal replicas share one list', async () => {
+  const lists = [[1, 2], [1], []]
+  const { topicMetadata } = await metadataCall([], true).decode([responseOf([lists, lists], 7)], 7)
+  const [first, second] = topicMetadata[0]!.partitionMetadata
+  expect(second!.replicas).toBe(first!.replicas)
+})

@@ -19,16 +19,16 @@ export const metadataCall = (topics: readonly string[], mayCreate: boolean): Cal
 
 function decode(pieces: readonly Buffer[]) {
   const fields = new Fields(pieces)
-  const readId = () => fields.int32()
+  const brokerIds = sharingLists(fields)
   // The properties are in the order of the fields in the response.
   const readPartition = () => ({
     partitionErrorCode: fields.int16(),
     partitionId: fields.int32(),
     leader: fields.int32(),
     leaderEpoch: fields.int32(),
-    replicas: fields.array(readId),
-    isr: fields.array(readId),
-    offlineReplicas: fields.array(readId),
+    replicas: brokerIds(),
+    isr: brokerIds(),
+    offlineReplicas: brokerIds(),
   })
   const readTopic = () => ({
     topicErrorCode: fields.int16(),
@@ -47,5 +47,30 @@ function decode(pieces: readonly Buffer[]) {
     clusterId: fields.string(),
     controllerId: fields.int32(),
     topicMetadata: fields.array(readTopic),
+  }
+}
+
+/** A path of broker ids from the root. It has `ids` once a list has ended there. */
+interface Node {
+  ids?: number[]
+  readonly next: Map<number, Node>
+}
+
+/**
+ * Returns a reader for lists of broker ids. Every member reads the metadata of all partitions of its topics, and a
+ * cluster has few different lists of replicas. So equal lists are one array, which nobody may change. That lowers the
+ * row "`creating`: peak memory of a process" of `bench:scale`.
+ */
+function sharingLists(fields: Fields): () => number[] {
+  const root: Node = { next: new Map() }
+  const read: number[] = []
+  return () => {
+    const count = Math.max(0, fields.int32())
+    let node = root
+    for (let i = 0; i < count; i++) {
+      const id = (read[i] = fields.int32())
+      node = node.next.get(id) ?? node.next.set(id, { next: new Map() }).get(id)!
+    }
+    return (node.ids ??= read.slice(0, count))
   }
 }
