@@ -4,7 +4,11 @@ import type { KafkaJSCluster } from '../kafkajs/internals'
 import { type Step, viewOf } from '../kafkajs/steps'
 import { namesOf } from '../planner/partition-lists'
 import type { Round } from '../report/reporter'
+import { now } from '../support/timing'
 import { type KafkaJSMetadata, requestMetadata } from './metadata'
+
+/** The least time between two requests for the sizes, which are costly while a large group starts in many rounds. */
+const recheckMs = 15_000
 
 /** A Fetch response as kafkajs decodes it. */
 interface KafkaJSFetchResponse {
@@ -29,6 +33,7 @@ export class Starts {
   /** The partitions from which kafkajs has fetched records, for as long as the member has seen no commit. */
   private readonly fetched = new Set<string>()
   private hasSeenCommit = false
+  private recheckAt = 0
 
   constructor(
     private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'added'>,
@@ -48,7 +53,9 @@ export class Starts {
     // Another member may have read what existed after the last round, and no commit would show that.
     if (!this.hasSeenCommit) for (const [topic, size] of this.lastSizes) added.age(topic, size)
     // kafkajs' own metadata can be minutes old. If the request fails, the next round repeats it.
-    const due = topics.filter(topic => !this.hasSeenCommit || added.oldSize(topic) === undefined)
+    const isRecheckDue = !this.hasSeenCommit && now() >= this.recheckAt
+    if (isRecheckDue) this.recheckAt = now() + recheckMs
+    const due = topics.filter(topic => isRecheckDue || added.oldSize(topic) === undefined)
     if (due.length > 0) this.readSizes(due, coordinator).catch(() => {})
   }
 

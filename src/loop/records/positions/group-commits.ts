@@ -47,6 +47,7 @@ export class GroupCommits {
       const result = results.get(nameOf(topic, id))
       const error = errorOf(result)
       if (error) errors.set(topic, error)
+      else if (result!.offset === '-1') continue
       else
         counts.set(
           topic,
