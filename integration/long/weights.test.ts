@@ -34,6 +34,7 @@ async function mendByWeights(group: GroupDriver, topic: string) {
   // The busy partition is more than a third of the load, so its pod gets little else.
   expect([...after.owners.values()].filter(name => name === after.owners.get(busy)).length).toBeLessThan(4)
   expect(after.rebalance?.loadRatio).toBeLessThan(1.25)
+  expect((await inspect(group)).group).toMatchObject({ weights: options.weights, verdict: { movesToBest: 0 } })
   await until('that the lag has ended', hasNoLag, { explain: () => group.describe() })
   await group.nothingLost()
 }
