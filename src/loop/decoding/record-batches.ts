@@ -3,6 +3,7 @@ import { batchAt, endOfBatch, flags, isLegacy, viewOf } from './batch-format'
 import { codecLookup, decompressNext, isCompressed, type StoredBatch } from './codecs'
 import { Decimals, type Int64, int64At, sum } from './int64'
 import { RecordReader } from './record-reader'
+import { paceCollections } from './young-memory'
 
 const offsets = new Decimals()
 const timestamps = new Decimals()
@@ -45,6 +46,7 @@ export async function decodeRecords(
       throw damaged(partition, view, at, (error as Error).message)
     }
   }
+  paceCollections(bytes.length, messages.length)
   return messages
 }
 

@@ -27,6 +27,8 @@ export interface SessionRules {
   evictionChance: number
   /** False as before Kafka 2.8, which moves partitions to the end even if they got no records (KAFKA-12330). */
   isFair: boolean
+  /** Refuses each Fetch as a whole. */
+  error?: number
 }
 
 const keyOf = (topic: string, partition: number) => `${topic}-${partition}`
@@ -46,6 +48,7 @@ export class FetchSessions {
 
   contextOf(request: Request<'Fetch'>, rules: SessionRules, chance: (p: number) => boolean): FetchContext {
     const { sessionId: id, sessionEpoch: epoch } = request
+    if (rules.error) return refused(rules.error)
     const isFull = epoch <= 0
     if (isFull || chance(rules.evictionChance)) this.sessions.delete(id)
     const session = isFull ? { epoch, cached: new Map<string, Cached>() } : this.sessions.get(id)

@@ -52,10 +52,10 @@ export function fetchBudget<State extends Buffered>(
   const goesFirst = (state: State) => !state.buffer.mayHaveBacklog || isUrgent(state)
   const first = states.filter(state => state.buffer.keepsUp || goesFirst(state))
 
-  // With many workers, smaller batches feed them all. But a broker passes over a partition whose limit is below its next
-  // record batch, so a response would have only one.
+  // With many workers, smaller batches feed them all. A share is rounded up to whole record batches, or the workers would
+  // get less than `maxBytes` together. A broker even passes over a partition whose limit is below its next one.
   const fedAtOnce = Math.min(concurrency, states.filter(({ buffer }) => buffer.mayHaveBacklog).length)
-  const share = Math.max(Math.floor(limit / fedAtOnce), recordBatchBytes)
+  const share = Math.ceil(limit / fedAtOnce / (recordBatchBytes || 1)) * (recordBatchBytes || 1)
   const batchBytes = fedAtOnce > 1 ? Math.min(maxBytesPerPartition, share) : maxBytesPerPartition
   const unit = Math.max(Math.min(batchBytes, limit), recordBatchBytes, 1)
   const expected =

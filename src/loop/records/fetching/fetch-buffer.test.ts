@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { expect, jest, test } from '@jest/globals'
 import type { FetchedPartition } from '../../../cluster/requests'
+import { minBytes as minMovedBytes } from '../../decoding/young-memory'
 import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, records, slicesOf } from '../testing/fake-run'
-import { minMovedBytes } from './fetch-buffer'
 
 test.each([{ maxBytesPerPartition: 50 }, { maxBytes: 50 }])('responses are merged into batches of %p', async limit => {
   const { buffer, cursor, partition } = fakeRun(limit).a

@@ -1,5 +1,6 @@
 import type { FetchedPartition } from '../../../cluster/requests'
 import { now } from '../../../support/timing'
+import { rejuvenated } from '../../decoding/young-memory'
 import type { Partition } from '../../group/partitions'
 import type { Service } from '../service'
 import { CachedSlice, OpenBatch } from './open-batch'
@@ -17,7 +18,6 @@ interface Chunk {
 
 /** `eachMessage` gets its records from slices of at least this many. */
 export const sliceSize = 128
-export const minMovedBytes = 2 ** 16
 
 /** The view of a buffer for all code except `Cursor`: it can take records, but not add any or set the fetch offset. */
 export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add'>>
@@ -157,16 +157,4 @@ export class FetchBuffer {
       .slice(partition.topic, fetchOffset, { ...fetched, records: rejuvenated(fetched.records) }, minRecords)
       .map(slice => new CachedSlice(slice))
   }
-}
-
-/**
- * Moves the memory of a large buffer to a new object, without a copy, and leaves the old one empty. A prefetched buffer
- * has become old while it waited, so only a full garbage collection would free it. This saves a quarter of the CPU time
- * in the benchmark's row `json`. Node 20 lacks the method, and a small buffer may lie in Node's shared pool.
- */
-function rejuvenated(bytes: Buffer): Buffer {
-  const { byteOffset, length } = bytes
-  const memory: ArrayBufferLike & { transfer?(): ArrayBuffer } = bytes.buffer
-  const isLarge = length >= Math.max(minMovedBytes, Buffer.poolSize)
-  return isLarge && memory.transfer ? Buffer.from(memory.transfer(), byteOffset, length) : bytes
 }

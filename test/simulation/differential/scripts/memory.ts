@@ -80,6 +80,19 @@ const largeBatches: Script = async testbed => {
   sim.check('ms', await sim.until(() => sim.unhandled === 0), atMost(1.1))
 }
 
+/** Each call takes a second, whatever its size. So what counts is how much the workers get together. */
+const fixedCost =
+  (workers: number, batch: number): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 50 })
+    sim.fill(batch, { batches: Math.ceil(1200 / batch), size: 100 })
+    let records = 0
+    const eachBatch: RunOptions['eachBatch'] = ({ batch }) => sleep(1000).then(() => (records += batch.messages.length))
+    await sim.start({ partitionsConsumedConcurrently: workers, eachBatch }, limits)
+    await sleep(30_500)
+    sim.check('records', records, atLeast(0.95))
+  }
+
 /** One partition's backlog could fill the memory, and its handler takes a minute for a batch. */
 const besideSlowBacklog: Script = async testbed => {
   const sim = testbed({ partitions: 4 })
@@ -148,6 +161,9 @@ export default {
   }),
   'memory: smaller batches feed all workers': withoutStock(feedsAllWorkers),
   'memory: they are never too small for a record batch': largeBatches,
+  'memory: 50 workers of a sink get as much as with stock': fixedCost(50, 10),
+  'memory: also if its records are written one by one': fixedCost(50, 1),
+  'memory: and so do 8 workers': fixedCost(8, 30),
   'memory: a slow backlog leaves room for quiet partitions': withoutStock(besideSlowBacklog),
   'memory: busy partitions leave room for a backlog': besideBusyPartitions,
 

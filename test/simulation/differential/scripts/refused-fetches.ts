@@ -1,6 +1,6 @@
 // A broker that withholds records, because its log is damaged, or because the client exceeds its quota.
 import { errors } from '../../kafka/protocol'
-import { asStock, below, range, sleep, statusEachSecond } from '../helpers'
+import { asStock, below, range, sleep, some, statusEachSecond } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 
 /** Partition 0 cannot be read for `ms`. The consumer is not restarted after a crash. */
@@ -28,6 +28,24 @@ const damagedLog =
     sim.expect({ crashes, offsets: range(crashes ? 3 : 4) })
   }
 
+/** The broker refuses each Fetch as a whole, and lists no partition. */
+const wholeFetch =
+  (error: number, ms: number, crashes: number): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 2, records: 1 })
+    await sim.start({}, { retry: { restartOnFailure: async () => false } })
+    await sleep(1000)
+    sim.cluster.sessionRules.error = error
+    sim.fill(1)
+    await sleep(ms)
+    sim.cluster.sessionRules.error = 0
+    await sleep(3000).then(() => sim.fill(1))
+    await sleep(3000)
+    const named = sim.emitted('CRASH').filter(({ error }) => /authoriz/i.test(error.message))
+    sim.check('crashesThatNameIt', named.length, crashes)
+    sim.expect({ crashes, duplicates: 0, unhandled: crashes ? some : 0 })
+  }
+
 /** For two minutes, other clients use up the quota. Each Fetch gets no partition, and has to wait for `throttleMs`. */
 const overQuota =
   (throttleMs: number): Script =>
@@ -50,6 +68,13 @@ const overQuota =
 export default {
   'refused fetch: a lasting CORRUPT_MESSAGE crashes the consumer': damagedLog(120_000, 1),
   'refused fetch: a brief CORRUPT_MESSAGE does not': damagedLog(3000, 0),
+  'refused fetch: a lasting denial of the whole Fetch crashes the consumer': withoutStock(
+    wholeFetch(errors.topicAuthorizationFailed, 30_000, 1),
+  ),
+  'refused fetch: a brief one does not': withoutStock(wholeFetch(errors.topicAuthorizationFailed, 2000, 0)),
+  'refused fetch: nor does a lasting error of the session': withoutStock(
+    wholeFetch(errors.fetchSessionIdNotFound, 30_000, 0),
+  ),
   'refused fetch: lasting throttling has its own reason': withoutStock(overQuota(2000)),
   'refused fetch: so has throttling that outlasts requestTimeout': withoutStock(overQuota(40_000)),
 } satisfies Scripts
