@@ -122,8 +122,9 @@ export class ClusterCalls {
   private retrying<Response>(request: Request<Response>): Promise<Response> {
     return this.stock.brokerPool.retrier((bail, retryCount, retryTime) =>
       this.cluster.send(this.sockets.connected?.address ?? null, request).catch(error => {
-        // kafkajs calls the function `brokers` before its retries begin.
-        if (retryCount === 0 && /"config.brokers" threw/.test(error?.message)) return bail(error) as never
+        // kafkajs reads the option `brokers` before its retries begin. In a run, `ServiceFunctions` has such errors retried.
+        if (retryCount === 0 && /^Failed to connect: ("config\.)?broker/.test(error?.message))
+          return bail(error) as never
         const prefix = error?.name === 'KafkaJSConnectionError' ? seedFailure : ''
         if (!this.sockets.connected)
           this.stock.brokerPool.logger?.error(prefix + error?.message, { retryCount, retryTime })

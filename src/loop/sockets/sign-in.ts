@@ -26,6 +26,7 @@ export async function askVersions({ modules }: Client, { connectionTimeout }: Co
 interface Peer {
   readonly versions: Versions
   readonly isClosed: boolean
+  readonly isBroken: boolean
   readonly isOpening: boolean
 }
 
@@ -70,7 +71,7 @@ async function sendBare({ request, response }: BareMessage, send: Send): Promise
  */
 function quieter({ logger }: Config, peer: Peer) {
   const isDenial = (message: string) => kindOf({ name: 'KafkaJSSASLAuthenticationError', message }) === 'denied'
-  const isMuted = (message: string) => peer.isClosed || (peer.isOpening && isDenial(message))
+  const isMuted = (message: string) => (peer.isClosed && !peer.isBroken) || (peer.isOpening && isDenial(message))
   return {
     namespace(name: string) {
       const inner = logger.namespace!(name)

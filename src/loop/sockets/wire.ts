@@ -41,6 +41,8 @@ export class Wire {
   versions: Versions = {}
   isOpening = true
   isClosed = false
+  /** Whether the wire has closed by itself. */
+  isBroken = false
   throttledUntil = Number.NEGATIVE_INFINITY
   private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.received.bind(this))
   private readonly stream: Stream
@@ -136,6 +138,8 @@ export class Wire {
   }
 
   private break(error: unknown): void {
+    if (this.isClosed) return
+    this.isBroken = true
     const wasIdle = this.inFlight.length + this.unsent.length === 0
     this.close(error)
     this.listener.broken(wasIdle)

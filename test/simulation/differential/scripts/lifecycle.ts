@@ -76,6 +76,7 @@ function failsInOutage(name: string, fault: string, isRestarting: boolean): Scri
     isOutage = false
     sim.send()
     sim.check('ms', await sim.until(() => sim.committed[0] === 2), below(15_000))
+    sim.check('crashes', sim.crashes, below(isRestarting ? 10 : 1))
     sim.check('warnings', service.lines.filter(({ event }) => event === 'cannot-connect').length, 1)
   }
 }
