@@ -1,6 +1,7 @@
 import { constants, type Gunzip, gunzipSync } from 'node:zlib'
 import type { Codec, Modules } from '../../kafkajs/internals'
 import { now, timers } from '../../support/timing'
+import { free } from './young-memory'
 
 /** The bits of a record batch's attributes that name its codec, and their value for gzip. */
 const codecBits = 0x07
@@ -95,11 +96,13 @@ function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): 
   // pool is so large that it holds zlib's default chunks, it may hold these too.
   const allocate = constants.Z_DEFAULT_CHUNK < Buffer.poolSize >>> 1 ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
   let at = 0
-  return batches.map(batch => {
+  const parts = batches.map(batch => {
     const records = allocate(inflatedSize(batch))
     at += inflated.copy(records, 0, at)
     return records
   })
+  free(inflated)
+  return parts
 }
 
 /** Returns undefined unless zlib reads all the bytes, and makes `size` bytes of them. */
