@@ -37,7 +37,7 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
   const members = group.members.map(member => memberReport(member, group))
   const notes = [...group.notes, ...notesOn(group)]
   if (members.some(({ handOver }) => handOver)) notes.push('a hand-over is under way, so the balance is not final')
-  if (verdict) notes.push(...notesOnUnassigned(verdict))
+  for (const note of verdict ? notesOnUnassigned(verdict) : []) notes.push(note)
   const lag = sumOfLags(Object.entries(topics).map(([topic, count]) => (count > 0 ? lags.get(topic) : [])))
   const weights = group.weights ?? null
   const leader = stockLeaderOf(group)

@@ -21,10 +21,6 @@ export const graceMs = 3000
 /** Parsing a string as a number first is faster, and exact for up to 15 digits. */
 const parseOffset = (offset: string) => BigInt(offset.length < 16 ? Number(offset) : offset)
 
-/** Whether the positions that a handler has resolved are those after each record of the batch, in any order. */
-const isEachOnce = (positions: readonly bigint[], { size, firstOffset }: BatchSummary): boolean =>
-  positions.length === size && new Set(positions.filter(position => position > firstOffset)).size === size
-
 /**
  * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage`
  * for a series of messages. `Workers` makes a new instance each time that a worker takes a partition.
@@ -45,7 +41,7 @@ export class HandlerTurn implements Turn {
    */
   private wasToldToReturn = false
   private hasResolved = false
-  /** True once the handler has resolved an offset below an earlier one, as under `Promise.all()`. */
+  /** True once the handler has resolved a record that is neither the next nor the last, as under `Promise.all()`. */
   private isOutOfOrder = false
   private revokedAt: number | undefined
   private yieldedAt = this.progressAt
@@ -121,7 +117,7 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const { cursor } = state
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
-    const resolved: bigint[] = []
+    let resolved = 0
     state.committed.delivering(cursor.knownPosition, afterLast)
     await run.service.eachBatch!({
       batch,
@@ -129,7 +125,7 @@ export class HandlerTurn implements Turn {
       pause,
       resolveOffset: (offset: unknown) => {
         const next = offsetOf({ offset }) + 1n
-        resolved.push(next)
+        this.isOutOfOrder ||= next < afterLast && String(offset) !== batch.messages[resolved++]?.offset
         // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves
         // the control records that follow it.
         this.resolve(next >= afterLast && next < rest.nextOffset ? rest.nextOffset : next)
@@ -141,8 +137,7 @@ export class HandlerTurn implements Turn {
       // batch but resolve its last offset anyway. Committing that offset would lose the skipped records.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
     })
-    const mayHaveSkipped = this.wasToldToReturn && !(this.isOutOfOrder && isEachOnce(resolved, rest))
-    if (run.service.eachBatchAutoResolve && !mayHaveSkipped) commits.resolve(state, rest.nextOffset)
+    if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
     run.handledAt = now()
     state.buffer.closeBatch()
     // Fetch unresolved records again instead of reusing them. The handler may have modified the message objects, or may
@@ -159,7 +154,6 @@ export class HandlerTurn implements Turn {
     // A service may call `resolveOffset()` long after its handler has returned. The call is ignored if the member no
     // longer holds the partition, or if the position is unknown because the target of a seek is being looked up.
     if (state.partition.phase === 'gone' || !state.cursor.hasValidPosition) return
-    this.isOutOfOrder ||= this.hasResolved && state.cursor.isPast(position)
     this.hasResolved = true
     run.handledAt = this.progressAt = now()
     this.commits.resolve(state, position)

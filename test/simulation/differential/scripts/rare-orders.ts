@@ -2,7 +2,7 @@
 import type { Transaction } from 'kafkajs'
 import { rebalanceEvents } from '../../driver/events'
 import type { EachBatch, EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
-import { after, atMost, below, fail, range, sleep, topic } from '../helpers'
+import { after, atMost, below, type Expected, fail, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
@@ -164,9 +164,10 @@ const othersTransaction: Script = async testbed => {
 
 /** `eachBatch` takes `msOf` each record under `Promise.all()`. Its partitions are revoked before any ends out of order. */
 const inParallel =
-  (msOf: (offset: number) => number): Script =>
+  (msOf: (offset: number) => number, duplicates: Expected = none): Script =>
   async testbed => {
-    const breaks = { commitWentBack: 'the handler resolves a lower offset after a higher one' }
+    const why = 'the handler resolves a lower offset after a higher one'
+    const breaks = { commitWentBack: why, ...(duplicates !== none && { repeatedWithoutCause: why }) }
     const sim = testbed({ partitions: 6, records: 100, breaks })
     const eachBatch: EachBatch = async ({ batch, heartbeat, resolveOffset }) => {
       const timer = setInterval(() => heartbeat().catch(() => {}), 500)
@@ -181,7 +182,7 @@ const inParallel =
     await go()
     await sleep(500).then(go)
     await sleep(60_000)
-    sim.expect({ unhandled: none, duplicates: none })
+    sim.expect({ unhandled: none, duplicates })
   }
 
 const manyWorkersCommitEachRecord: Script = async testbed => {
@@ -207,7 +208,12 @@ export default {
   }),
   "rare: a pod that is alone after its restart waits for the other's transaction": othersTransaction,
   'rare: eachBatch resolves its first record after the revocation': inParallel(
+    offset => 4000 + ((offset * 37 + 50) % 100) * 50,
+  ),
+  // Resolving the whole batch if each record was resolved would lose the records that a stopping pool skips and resolves.
+  'rare: eachBatch repeats records if it is interrupted while it is still in order': inParallel(
     offset => 4000 + ((offset * 37) % 100) * 50,
+    ours => ours <= 300,
   ),
   'rare: eachBatch resolves most records in order': inParallel(offset => (offset % 10 === 5 ? 7000 - offset : 200)),
   'rare: twenty workers with a threshold of 1 are as quick as with stock': manyWorkersCommitEachRecord,
