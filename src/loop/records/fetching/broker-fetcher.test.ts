@@ -274,6 +274,16 @@ test.each<[string, (setting: Setting) => unknown]>([
   expect(setting.a.buffer.isEmpty).toBe(true)
 })
 
+test('a retry is fetched before a backlog, which does not wait if the retry finds no records', async () => {
+  const { a, b, retries, update, requests } = start()
+  for (const { cursor } of [a, b]) cursor.bufferOutdated()
+  retries.failed(a, new Error('no'))
+  await pass(200)
+  update(a, b)
+  update(a, b)
+  expect(requests.map(({ ids }) => ids)).toEqual([[0], [1]])
+})
+
 test('a throttled consumer asks for less, and sends no short poll until it has recovered', async () => {
   const { a, b, update, requests } = start()
   const askedAfter = async (throttleMs: number) => {

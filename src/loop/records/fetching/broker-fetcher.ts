@@ -33,8 +33,8 @@ const passedOverMs = 500
 /** The least part of `maxBytes` that a throttled client asks for, and what it adds after each unthrottled response. */
 const quotaStep = 1 / 32
 /** The longest that a stop waits for a broker to close a fetch session. */
-export const closeSessionMs = 250
-/** The longest that the first Fetch of a partition waits for the start offsets of the others. */
+const closeSessionMs = 250
+/** The longest that a run's first Fetch from a broker waits for the start offsets of other partitions. */
 export const startTogetherMs = 1000
 
 interface FetchConnection {
@@ -242,9 +242,13 @@ export class BrokerFetcher {
     return { wanted, isStarting, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes, ...budget, maxBytes }
   }
 
-  private readonly isUrgent = (state: PartitionState): boolean =>
-    this.retries.rankOf(state) === 'first' ||
-    (state.buffer.keepsUp && this.run.isDueOrWake(state.buffer.backlogSince + passedOverMs))
+  /** A retry, or a partition that was passed over, until a Fetch is under way for it. That may find no records. */
+  private readonly isUrgent = (state: PartitionState): boolean => {
+    const { keepsUp, backlogSince } = state.buffer
+    const isDue =
+      this.retries.rankOf(state) === 'first' || (keepsUp && this.run.isDueOrWake(backlogSince + passedOverMs))
+    return isDue && !isInFlight(this.main, state) && !isInFlight(this.second, state)
+  }
 
   /**
    * Partitions with a commit know their start a round trip before those that begin at the earliest offset. If they were
@@ -297,8 +301,8 @@ export class BrokerFetcher {
     if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
     // Use the shortest wait if a partition with a backlog cannot be prefetched. Once its buffer is empty, its handler
     // has to wait until this connection is free again.
-    const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
-    const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
+    const isPressing = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
+    const waitMs = isPressing ? shortWait.minMs : this.shortWaitMs
     if (this.isNeededOrWake(due, demand))
       this.run.inBackground(() => this.fetch(this.second, due, none, demand, Math.min(waitMs, maxWaitTime)))
   }

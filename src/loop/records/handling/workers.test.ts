@@ -283,3 +283,11 @@ test('a batch of control records is skipped without a call of eachBatch', async 
   await pass(5)
   expect([a.cursor.position, eachBatch.mock.calls]).toEqual([1n, []])
 })
+
+test('all workers together decode one batch ahead', async () => {
+  const { a, b, update } = start({ eachBatch: () => after(100), concurrency: 2 })
+  update(a, b)
+  for (const { cursor } of [a, b]) cursor.recordsFetched(records(3, 6))
+  await pass(10)
+  expect([a, b].filter(({ buffer }) => buffer.hasDecodedAhead)).toHaveLength(1)
+})

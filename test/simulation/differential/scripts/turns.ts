@@ -115,6 +115,7 @@ const besideSilentBroker = withoutStock(async testbed => {
   const [other, silent] = [sim.partition(0), sim.partition(1)]
   while (other.leader !== sim.cluster.coordinator) sim.reassign(other)
   while ([1, other.leader].includes(silent.leader)) sim.reassign(silent)
+  await sleep(10_000)
   sim.commit(other.id, 0)
   const pod = sim.service()
   sim.network.cuts.set(`m0-b${silent.leader}`, sim.now + 60_000)
