@@ -13,6 +13,8 @@ export class ServiceLife {
   isReplaced = false
   /** How often the consumer has been stopped, by the service or by kafkajs. */
   stops = 0
+  /** Whether the service has stopped the consumer since its last crash. A start does not change that. */
+  isStoppedSinceCrash = false
   readonly onCrash: (() => void)[] = []
   /** How many stops and disconnects kafkajs has yet to make by itself: one of each for a crash. */
   private ownCalls = 0
@@ -20,7 +22,7 @@ export class ServiceLife {
   constructor(logger: KafkaJSLogger, cluster: KafkaJSCluster) {
     wrap(logger, 'info', (info, message, fields) => {
       if (message === 'Starting') this.started()
-      if (message === 'Stopped') this.stopped()
+      if (message === 'Stopped') this.called('stop')
       info(message, fields)
     })
     wrap(logger, 'error', (error, message, fields) => {
@@ -28,23 +30,19 @@ export class ServiceLife {
       error(message, fields)
     })
     wrap(cluster, 'disconnect', disconnect => {
-      this.ownCalls--
+      this.called('disconnect')
       return disconnect()
     })
   }
 
-  /** Whether the service has stopped the consumer. Meaningful only while the consumer does not run. */
-  get isStopped(): boolean {
-    return this.ownCalls < 0
-  }
-
+  /** Whether the service has stopped or replaced the consumer. Meaningful only while the consumer does not run. */
   get isGivenUp(): boolean {
-    return this.isStopped || this.isReplaced
+    return this.ownCalls < 0 || this.isReplaced
   }
 
-  private stopped(): void {
-    this.stops++
-    this.ownCalls--
+  private called(name: 'stop' | 'disconnect'): void {
+    if (name === 'stop') this.stops++
+    if (--this.ownCalls < 0) this.isStoppedSinceCrash = true
   }
 
   private started(): void {
@@ -54,7 +52,7 @@ export class ServiceLife {
 
   private crashed(): void {
     this.hasCrashed = true
-    this.isReplaced = false
+    this.isReplaced = this.isStoppedSinceCrash = false
     this.ownCalls = Math.max(this.ownCalls, 0) + 2
     for (const listener of this.onCrash) listener()
   }

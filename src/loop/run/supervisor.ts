@@ -55,7 +55,8 @@ export class RunSupervisor {
   get shouldRun(): boolean {
     const decision = this.crash?.decision
     // A stop cancels a restart only if kafkajs has scheduled the restart already.
-    const isStopped = decision && (decision.willRestart ? this.life.stops > decision.stops : this.life.isStopped)
+    const isStopped =
+      decision && (decision.willRestart ? this.life.stops > decision.stops : this.life.isStoppedSinceCrash)
     return this.live !== null || (this.crash !== null && !this.hasHandedOver && !isStopped)
   }
 

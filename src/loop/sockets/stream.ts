@@ -77,7 +77,7 @@ export class Stream {
     }
   }
 
-  /** Only a socket's creator can give it `onread`. kafkajs makes its default factory anew for each client. */
+  /** Only a socket's creator can give it `onread`. kafkajs' default factory is new for each client, so its source tells it. */
   private create(onConnect: () => void): Duplex {
     const { host, port, ssl, socketFactory } = this.config
     const { onread } = this.frames
