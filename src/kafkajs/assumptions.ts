@@ -48,14 +48,10 @@ const assumptions = {
 
 type Objects = Partial<Record<keyof typeof assumptions, unknown>>
 
-/** Throws if the given kafkajs objects do not match `assumptions`. The error names the missing properties. */
+/** Throws if the given kafkajs objects do not match `assumptions`. The error names each missing path. */
 export function assume(objects: Objects): void {
-  const failed = failedAssumptions(objects)
-  if (failed.length > 0) throw new Error(failed.join(', '))
-}
-
-/** Checks kafkajs objects against `assumptions`, and returns the paths that are missing, such as `runner.onCrash`. */
-const failedAssumptions = (objects: Objects): string[] =>
-  Object.keys(objects)
+  const missing = Object.keys(objects)
     .flatMap(name => assumptions[name as keyof Objects].map(path => `${name}.${path}`))
     .filter(path => path.split('.').reduce((value, key) => Object(value)[key], objects) === undefined)
+  if (missing.length > 0) throw new Error(missing.join(', '))
+}

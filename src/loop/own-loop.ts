@@ -40,14 +40,9 @@ export class OwnLoop {
     logger: KafkaJSLogger,
     onBypassed: (coordinator: Broker) => Broker,
   ) {
-    const sockets = new Sockets(
-      new Client(cluster, {
-        sessionMs: () => this.supervisor.latest?.membership.sessionMs ?? 0,
-        isRunning: () => this.supervisor.live !== null,
-        inBackground,
-        reporter,
-      }),
-    )
+    const sessionMs = () => this.supervisor.latest?.membership.sessionMs ?? 0
+    const isRunning = () => this.supervisor.live !== null
+    const sockets = new Sockets(new Client(cluster, sessionMs, inBackground, isRunning, reporter))
     const brokers = new Cluster(sockets.connect, metadataMaxAgeOf(cluster))
     this.group = createGroup(brokers, reporter, inBackground, readable)
     this.health = new Health(this.group, () => this.supervisor.shouldRun)

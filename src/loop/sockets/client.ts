@@ -7,14 +7,10 @@ import { Patience } from './response-watch'
 import { ServiceFunctions } from './service-functions'
 
 /** The options of `new Kafka()` and `kafka.consumer()` for a socket to one broker. */
-export type Config = KafkaJSConnection & { allowAutoTopicCreation: boolean }
-
-interface Owner {
-  /** The consumer's session timeout in ms, or 0 while that is unknown. */
-  sessionMs(): number
-  isRunning(): boolean
-  readonly inBackground: InBackground
-  readonly reporter?: Reporter
+export interface Config extends KafkaJSConnection {
+  readonly allowAutoTopicCreation: boolean
+  /** Adds the broker and the client id to `fields`, as kafkajs' connection does. */
+  log(level: 'debug' | 'warn' | 'error', message: string, fields?: object): void
 }
 
 /** What the sockets of one consumer or command share. */
@@ -22,20 +18,20 @@ export class Client {
   readonly modules: Modules
   readonly functions: ServiceFunctions
   readonly patience: Patience
-  readonly inBackground: InBackground
-  readonly reporter: Reporter | undefined
   /** The bootstrap address at which the service's last call has connected. As in kafkajs, the next tries it first. */
   seed: Config | undefined
 
+  /** @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown */
   constructor(
     private readonly cluster: KafkaJSCluster,
-    { sessionMs, isRunning, inBackground, reporter }: Owner,
+    sessionMs: () => number,
+    readonly inBackground: InBackground,
+    isRunning = () => false,
+    readonly reporter?: Reporter,
   ) {
     this.modules = modulesOf(cluster)
     this.functions = new ServiceFunctions(isRunning, reporter)
     this.patience = new Patience(sessionMs)
-    this.inBackground = inBackground
-    this.reporter = reporter
   }
 
   /**
@@ -49,6 +45,9 @@ export class Client {
       : this.functions.call('brokers', () => builder.build()))
     const { allowAutoTopicCreation } = brokerPool.createBroker({ connectionPool, logger })
     const connection = connectionPool.pool[0]!
-    return { ...connection, logger: guardLogger(connection.logger), allowAutoTopicCreation }
+    const { broker, clientId, logger: lines } = connection
+    guardLogger(lines)
+    const log: Config['log'] = (level, message, fields) => lines[level](message, { broker, clientId, ...fields })
+    return { ...connection, allowAutoTopicCreation, log }
   }
 }

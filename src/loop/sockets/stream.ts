@@ -23,8 +23,8 @@ export class Stream {
   ) {}
 
   open(): Promise<void> {
-    const { broker, clientId, logger, ssl, sasl, connectionTimeout } = this.config
-    logger.debug('Connecting', { broker, clientId, ssl: Boolean(ssl), sasl: Boolean(sasl) })
+    const { ssl, sasl, connectionTimeout } = this.config
+    this.config.log('debug', 'Connecting', { ssl: Boolean(ssl), sasl: Boolean(sasl) })
     return new Promise((resolve, reject) => {
       this.rejectOpening = reject
       this.timer = timers.setTimeout(this.timedOut, connectionTimeout)
@@ -51,15 +51,15 @@ export class Stream {
 
   private failWith(message: string, code?: string, fields?: object): void {
     if (this.isClosed) return
-    const { broker, clientId, logger } = this.config
-    logger.error(message, { broker, clientId, ...fields })
+    const { broker } = this.config
+    this.config.log('error', message, fields)
     this.onEnd(new this.client.modules.errors.KafkaJSConnectionError(message, { broker, code }))
   }
 
   private readonly ended = () => {
     if (this.isClosed) return
-    const { broker, clientId, logger, host, port } = this.config
-    logger.debug('Kafka server has closed connection', { broker, clientId })
+    const { host, port } = this.config
+    this.config.log('debug', 'Kafka server has closed connection')
     this.onEnd(new this.client.modules.errors.KafkaJSConnectionClosedError('Closed connection', { host, port }))
   }
 

@@ -109,7 +109,7 @@ async function start({ maxInFlightRequests, sessionMs = 0, ...options }: Options
   })
   const sender = { options: {}, wrongBroker: new WrongBrokerSeries() }
   const reporter = new Reporter('group', cluster.rootLogger)
-  const client = new Client(cluster, { sessionMs: () => 0, isRunning: () => false, inBackground: unguarded, reporter })
+  const client = new Client(cluster, () => 0, unguarded, undefined, reporter)
   const wire = new Wire(client, await client.configOf(null), sender, { answered() {}, refused() {}, broken() {} })
   const connectionPool = await cluster.connectionPoolBuilder.build()
   await (isStock ? new StockBroker({ connectionPool, logger: cluster.rootLogger }).connect() : wire.open())

@@ -155,24 +155,17 @@ export class Wire {
   }
 
   private frameOf(api: Api, correlationId: number, writeBody: (writer: Writer) => void): Buffer {
-    const { broker, clientId, logger } = this.config
     writer.clear()
     writer.int32(0)
     writer.int16(api.apiKey)
     writer.int16(api.apiVersion)
     writer.int32(correlationId)
-    writer.nullableString(clientId)
+    writer.nullableString(this.config.clientId)
     writeBody(writer)
     const frame = Buffer.allocUnsafe(writer.length)
     writer.copyTo(frame)
     frame.writeInt32BE(frame.length - sizeBytes)
-    logger.debug(`Request ${labelOf(api)}`, {
-      broker,
-      clientId,
-      correlationId,
-      expectResponse: true,
-      size: frame.length,
-    })
+    this.config.log('debug', `Request ${labelOf(api)}`, { correlationId, expectResponse: true, size: frame.length })
     return frame
   }
 
@@ -204,15 +197,13 @@ export class Wire {
   }
 
   private received(correlationId: number, size: number, body: readonly Buffer[]): void {
-    const { broker, clientId, logger } = this.config
     const request = this.inFlight.find(each => each.correlationId === correlationId)
-    if (!request)
-      return void (this.isClosed || logger.warn('Response without match', { broker, clientId, correlationId }))
+    if (!request) return void (this.isClosed || this.config.log('warn', 'Response without match', { correlationId }))
     const time = now()
     remove(this.inFlight, request)
     this.watch.answered(request, time)
     const failed = (error: unknown) => {
-      logger.debug(`Response ${labelOf(request.call.api)}`, { broker, clientId, error: (error as Error)?.message })
+      this.config.log('debug', `Response ${labelOf(request.call.api)}`, { error: (error as Error)?.message })
       this.listener.refused(error)
       request.reject(error)
     }
@@ -231,16 +222,15 @@ export class Wire {
   }
 
   private parse({ call, correlationId }: Exchange, size: number, decoded: object): unknown {
-    const { broker, clientId, logger, shouldLogFetchBuffer } = this.config
     const { clientSideThrottleTime: throttleMs = 0 } = decoded as { clientSideThrottleTime?: number }
     // The client exceeds a quota, and has to hold its requests back (KIP-219).
     if (throttleMs > 0) {
-      logger.debug(`Client side throttling in effect for ${throttleMs}ms`)
+      this.config.log('debug', `Client side throttling in effect for ${throttleMs}ms`)
       this.throttledUntil = Math.max(this.throttledUntil, now() + throttleMs)
     }
-    const isHidden = call.isBare || (call.api.apiName === 'Fetch' && !shouldLogFetchBuffer)
+    const isHidden = call.isBare || (call.api.apiName === 'Fetch' && !this.config.shouldLogFetchBuffer)
     const data = isHidden ? '[filtered]' : decoded
-    logger.debug(`Response ${labelOf(call.api)}`, { broker, clientId, correlationId, size, data })
+    this.config.log('debug', `Response ${labelOf(call.api)}`, { correlationId, size, data })
     return call.parse ? call.parse(decoded) : decoded
   }
 

@@ -27,8 +27,7 @@ export class GroupConnection {
   constructor(readonly settings: ConnectionSettings) {
     // A socket is closed if it is silent for a third of the session timeout. A tool has no session, so it passes half
     // of `--timeout`. A hung broker is then dropped after a sixth, which leaves time for the others.
-    const sessionMs = () => settings.timeoutMs / 2
-    const client = new Client(clusterOf(settings), { sessionMs, isRunning: () => false, inBackground: unguarded })
+    const client = new Client(clusterOf(settings), () => settings.timeoutMs / 2, unguarded)
     this.cluster = new Cluster(new Sockets(client).connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])
     this.coordinator = new Coordinator(this.cluster, settings.groupId, unguarded)
