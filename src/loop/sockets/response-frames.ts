@@ -1,10 +1,17 @@
 import type { OnReadOpts } from 'node:net'
+import { Alarm } from '../../support/alarm'
+import { now } from '../../support/timing'
 
 const sizeBytes = 4
 /** Node reads the beginning of each response into this, which is all of a small one. All sockets share it. */
 const scratch = Buffer.allocUnsafeSlow(2 ** 16)
 /** A larger response is collected in pieces, because a port that is not Kafka's can seem to announce gigabytes. */
 const maxBlockBytes = 2 ** 26
+/**
+ * For how long a response's memory is reused. A weak reference would not do: each full garbage collection would take the
+ * memory, and allocating it again would cause the next.
+ */
+const spareMs = 1000
 
 /** A response whose header has been read. */
 interface Partial {
@@ -26,8 +33,9 @@ export class ResponseFrames {
   /** The beginning of a header that is not complete yet. */
   private header: Buffer | null = null
   private partial: Partial | null = null
-  /** The memory of the last large response, for the next. An idle socket leaves it to the garbage collector. */
-  private spare: WeakRef<Buffer> | undefined
+  /** The memory of the last large response, for the next. */
+  private spare: Buffer | undefined
+  private readonly expiry = new Alarm(() => (this.spare = undefined))
 
   /** @param onBytes called whenever bytes have arrived */
   constructor(
@@ -83,13 +91,12 @@ export class ResponseFrames {
   private keep(piece: Buffer, partial: Partial): Buffer {
     if (partial.size > maxBlockBytes) return Buffer.from(piece)
     const length = piece.length + partial.missing
-    let memory = this.spare?.deref()
-    if (!memory || memory.length < length) {
-      memory = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(length)))
-      this.spare = new WeakRef(memory)
+    if (!this.spare || this.spare.length < length) {
+      this.spare = Buffer.allocUnsafeSlow(length + (length >>> 3))
+      this.expiry.ringBy(now() + spareMs)
     }
-    piece.copy(memory)
-    return (partial.block = memory.subarray(0, length))
+    piece.copy(this.spare)
+    return (partial.block = this.spare.subarray(0, length))
   }
 
   private complete({ correlationId, size, pieces }: Partial): void {

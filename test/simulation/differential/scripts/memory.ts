@@ -109,7 +109,10 @@ const besideSlowBacklog: Script = async testbed => {
   )
 }
 
-/** Partitions that keep up always have more than `maxBytes` in memory together. Then one more gets a backlog. */
+/**
+ * Partitions that keep up always have more than `maxBytes` in memory together. Then one more gets a backlog of six
+ * batches. It is owed one in each round, which takes 3.1 s.
+ */
 const besideBusyPartitions: Script = async testbed => {
   const sim = testbed({ partitions: 30 })
   sim.createTopic('late', 1)
@@ -121,7 +124,7 @@ const besideBusyPartitions: Script = async testbed => {
   setInterval(() => sim.send(turn++ % 30, 1, { size }), 12)
   await sleep(20_000)
   for (const _ of range(100)) sim.cluster.produce('late', 0, 1, { size })
-  sim.check('ms', await sim.until(() => late === 100, 300_000), atMost(1.5))
+  sim.check('ms', await sim.until(() => late === 100, 300_000), below(10 * 3100))
 }
 
 const refuses = (name: string, value: number) =>
@@ -165,7 +168,7 @@ export default {
   'memory: also if its records are written one by one': fixedCost(50, 1),
   'memory: and so do 8 workers': fixedCost(8, 30),
   'memory: a slow backlog leaves room for quiet partitions': withoutStock(besideSlowBacklog),
-  'memory: busy partitions leave room for a backlog': besideBusyPartitions,
+  'memory: busy partitions leave room for a backlog': withoutStock(besideBusyPartitions),
 
   'sizes: a maxBytesPerPartition of 2 GiB is refused': refuses('maxBytesPerPartition', 2 ** 31),
   'sizes: so is the largest safe integer': refuses('maxBytesPerPartition', Number.MAX_SAFE_INTEGER),
