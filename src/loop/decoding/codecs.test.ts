@@ -17,8 +17,6 @@ const decompressAll = (first: Buffer, ...following: Buffer[]) => {
   return decompressNext(batchOf(first), following.map(batchOf), codecLookup({ compression, gzip }))
 }
 const decompress = async (bytes: Buffer) => (await decompressAll(bytes))[0]!
-/** The thread pool gets one batch at a time. */
-const isOnMainThread = async () => (await decompressAll(zipped, zipped)).length === 2
 
 let time = 0
 beforeEach(async () => {
@@ -31,14 +29,18 @@ afterEach(() => {
   Object.assign(gzip, stock.gzip)
 })
 
-test('all partitions together inflate on the main thread for one budget in each iteration of the event loop', async () => {
-  expect(await isOnMainThread()).toBe(true)
+test('all partitions together inflate for one budget in each iteration of the event loop, and take turns', async () => {
+  const done: string[] = []
+  const inflate = (name: string) => decompress(zipped).then(() => done.push(name))
+  await inflate('first')
   time += budgetMs - 1
-  expect(await isOnMainThread()).toBe(true)
+  await inflate('in time')
   time += 1
-  expect(await isOnMainThread()).toBe(false)
-  await yieldToEventLoop()
-  expect(await isOnMainThread()).toBe(true)
+  const late = inflate('late')
+  for (let i = 0; i < 100; i++) await null
+  expect(done).toEqual(['first', 'in time'])
+  await Promise.all([inflate('later'), late])
+  expect(done.slice(2)).toEqual(['late', 'later'])
 })
 
 test('small batches are inflated together, as many as fit', async () => {

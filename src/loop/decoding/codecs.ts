@@ -1,6 +1,6 @@
 import { constants, type Gunzip, gunzipSync } from 'node:zlib'
 import type { Codec, Modules } from '../../kafkajs/internals'
-import { now, timers } from '../../support/timing'
+import { now, timers, yieldToEventLoop } from '../../support/timing'
 import { free } from './young-memory'
 
 /** The bits of a record batch's attributes that name its codec, and their value for gzip. */
@@ -19,6 +19,8 @@ export const budgetMs = 6
 
 /** When the current `budgetMs` ends. All partitions and consumers share it, because they share the event loop. */
 let budgetEndsAt: number | undefined
+/** Resolves when the last call of `withinBudget()` has had its turn. */
+let lastTurn: Promise<unknown> = Promise.resolve()
 
 /** A record batch's attributes, and its records as they are stored. */
 export interface StoredBatch {
@@ -42,7 +44,8 @@ export async function decompressNext(
   codecOf: CodecLookup,
 ): Promise<Buffer[]> {
   const { codec, isStockGzip } = codecOf(first.attributes)
-  const inflated = isStockGzip && hasBudget() ? inflateTogether(first, following) : undefined
+  const isSmall = isStockGzip && inflatedSize(first) <= maxInflatedBytes
+  const inflated = isSmall ? await withinBudget(() => inflateTogether(first, following)) : undefined
   return inflated ?? [codec ? await codec.decompress(first.bytes) : first.bytes]
 }
 
@@ -78,13 +81,12 @@ const inflatedSize = ({ attributes, bytes }: StoredBatch) =>
 /**
  * Inflates as many batches as fit into `maxInflatedBytes`. Setting zlib up takes longer than inflating a small batch,
  * so they are joined into one gzip file of several members, which saves a seventh of the time in the benchmark's row
- * `json-gzip`. Returns undefined if the first batch is large, or if any is not plain, intact gzip. kafkajs' codec then
- * either reads the first, or rejects with the same error as in stock kafkajs.
+ * `json-gzip`. Returns undefined if any is not plain, intact gzip. kafkajs' codec then either reads the first, or
+ * rejects with the same error as in stock kafkajs.
  */
 function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): Buffer[] | undefined {
   const batches = [first]
   let size = inflatedSize(first)
-  if (size > maxInflatedBytes) return undefined
   for (const batch of following) {
     if (size + inflatedSize(batch) > maxInflatedBytes) break
     size += inflatedSize(batch)
@@ -116,6 +118,19 @@ function inflateExactly(bytes: Buffer, size: number): Buffer | undefined {
   } catch {
     return undefined
   }
+}
+
+/** Calls `inflate` once there is budget. The callers take turns, so that none starves. */
+function withinBudget<Result>(inflate: () => Result): Promise<Result> {
+  const turn = lastTurn.then(async () => {
+    while (!hasBudget()) await yieldToEventLoop()
+    return inflate()
+  })
+  lastTurn = turn.then(
+    () => {},
+    () => {},
+  )
+  return turn
 }
 
 function hasBudget(): boolean {
