@@ -1,4 +1,5 @@
-import { expect, test } from '@jest/globals'
+import { execFileSync } from 'node:child_process'
+import { expect, jest, test } from '@jest/globals'
 import fc from 'fast-check'
 import { ResponseFrames } from './response-frames'
 
@@ -10,10 +11,10 @@ type Feed = (frames: ResponseFrames, bytes: Buffer) => void
 
 const feeds: Record<string, Feed> = {
   'in chunks': (frames, bytes) => frames.add(bytes),
-  /** As Node does with `onread`: it asks for a buffer after each read, and fills as much of it as it can. */
+  /** As Node does with `onread`. */
   'into its own buffers'({ onread }, bytes) {
+    const target = onread.buffer as Buffer
     for (let at = 0; at < bytes.length; ) {
-      const target = (onread.buffer as () => Buffer)()
       const count = bytes.copy(target, 0, at)
       at += count
       onread.callback(count, target)
@@ -70,6 +71,37 @@ test('no memory is reserved for the size that a port of HTTP seems to announce',
     () => {},
     () => {},
   )
+  const allocate = jest.spyOn(Buffer, 'allocUnsafeSlow')
   feeds['into its own buffers']!(frames, Buffer.from('HTTP/1.1 400 Bad Request'))
-  expect((frames.onread.buffer as () => Buffer)().length).toBeLessThan(2 ** 20)
+  const sizes = allocate.mock.calls.flat()
+  allocate.mockRestore()
+  expect(Math.max(...sizes)).toBeLessThan(2 ** 20)
 })
+
+test('responses stay whole in a process that goes on after an uncaught exception', () => {
+  const script = `
+    const net = require('node:net')
+    const { ResponseFrames } = require(${JSON.stringify(require.resolve('./response-frames'))})
+    const size = 3_000_000
+    const server = net.createServer(peer => peer.on('data', ([id]) => {
+      const response = Buffer.alloc(8 + size, id)
+      response.writeInt32BE(4 + size)
+      response.writeInt32BE(id, 4)
+      peer.write(response)
+    }))
+    let socket
+    let received = 0
+    const frames = new ResponseFrames(() => {}, (id, _, body) => {
+      process.stdout.write(id + ' ' + Buffer.concat(body).equals(Buffer.alloc(size, id)) + ', ')
+      if (++received === 3) process.exit()
+      socket.write(Buffer.of(received))
+      process.nextTick(() => { throw new Error('of the service') })
+    })
+    process.on('uncaughtException', () => {})
+    server.listen(0, '127.0.0.1', () => {
+      socket = net.connect({ host: '127.0.0.1', port: server.address().port, onread: frames.onread })
+      socket.write(Buffer.of(0))
+    })`
+  const output = execFileSync(process.execPath, ['--import=tsx', '-e', script], { encoding: 'utf8', timeout: 60_000 })
+  expect(output).toBe('0 true, 1 true, 2 true, ')
+}, 60_000)

@@ -3,8 +3,11 @@ import { Alarm } from '../../support/alarm'
 import { now } from '../../support/timing'
 
 const sizeBytes = 4
-/** Node reads the beginning of each response into this, which is all of a small one. All sockets share it. */
-const scratch = Buffer.allocUnsafeSlow(2 ** 16)
+/**
+ * Node reads into this, for all sockets. It can also ask for another buffer after each read, but that is not safe: if the
+ * service throws in a `process.nextTick()` callback after a read, Node silently keeps the previous buffer.
+ */
+const scratch = Buffer.allocUnsafeSlow(2 ** 18)
 /** A larger response is collected in pieces, because a port that is not Kafka's can seem to announce gigabytes. */
 const maxBlockBytes = 2 ** 26
 /**
@@ -19,7 +22,7 @@ interface Partial {
   readonly size: number
   missing: number
   readonly pieces: Buffer[]
-  /** The room for the whole body, which Node fills directly. */
+  /** The room for the whole body, if that takes several reads into `scratch`. */
   block?: Buffer
 }
 
@@ -48,15 +51,9 @@ export class ResponseFrames {
    * tenth of the CPU time in the benchmark's row `json`.
    */
   readonly onread: OnReadOpts = {
-    buffer: () => this.partial?.block?.subarray(-this.partial.missing) ?? scratch,
+    buffer: scratch,
     callback: count => {
-      const { partial } = this
-      if (!partial?.block) this.add(scratch.subarray(0, count), true)
-      else {
-        this.onBytes()
-        partial.missing -= count
-        if (partial.missing === 0) this.complete(partial)
-      }
+      this.add(scratch.subarray(0, count), true)
       return true
     },
   }
@@ -80,23 +77,27 @@ export class ResponseFrames {
       }
       const { partial } = this
       const piece = bytes.subarray(at, at + partial.missing)
+      if (isLent && (partial.block || piece.length < partial.missing)) this.keep(piece, partial)
+      else partial.pieces.push(piece)
       partial.missing -= piece.length
       at += piece.length
-      partial.pieces.push(isLent && partial.missing > 0 ? this.keep(piece, partial) : piece)
       if (partial.missing === 0) this.complete(partial)
     }
   }
 
-  /** Copies the first piece of a response into a block that has room for the rest. */
-  private keep(piece: Buffer, partial: Partial): Buffer {
-    if (partial.size > maxBlockBytes) return Buffer.from(piece)
-    const length = piece.length + partial.missing
+  /** Copies the next piece of a response, which still counts as `missing`. */
+  private keep(piece: Buffer, partial: Partial): void {
+    if (partial.size > maxBlockBytes) return void partial.pieces.push(Buffer.from(piece))
+    partial.pieces[0] = partial.block ??= this.blockOf(partial.missing)
+    piece.copy(partial.block, partial.block.length - partial.missing)
+  }
+
+  private blockOf(length: number): Buffer {
     if (!this.spare || this.spare.length < length) {
       this.spare = Buffer.allocUnsafeSlow(length + (length >>> 3))
       this.expiry.ringBy(now() + spareMs)
     }
-    piece.copy(this.spare)
-    return (partial.block = this.spare.subarray(0, length))
+    return this.spare.subarray(0, length)
   }
 
   private complete({ correlationId, size, pieces }: Partial): void {
