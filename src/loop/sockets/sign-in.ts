@@ -8,6 +8,8 @@ import type { Client, Config } from './client'
 const saslAuthenticateApi = { apiKey: 36, apiVersion: 0, apiName: 'SaslAuthenticate' }
 /** A broker refuses to renew a session twice in a second, however soon that ends. */
 const minRenewalMs = 1000
+/** kafkajs' default `reauthenticationThreshold`. The option is NaN if it is read from an unset variable. */
+const usualThresholdMs = 10_000
 
 /** Sends ApiVersions, in older versions of it until the broker knows one. */
 export async function askVersions({ modules }: Client, { connectionTimeout }: Config, send: Send): Promise<Versions> {
@@ -44,8 +46,10 @@ export async function authenticate(client: Client, config: Config, peer: Peer, s
   const hasRequest = saslAuthenticateApi.apiKey in peer.versions
   const authenticator = new client.modules.Authenticator(connection, quieter(config, peer), peer.versions, hasRequest)
   await authenticator.authenticate()
-  const lifetimeMs = Number(authenticator.sessionLifetime) || Number.POSITIVE_INFINITY
-  return now() + Math.max(lifetimeMs - reauthenticationThreshold, Math.min(minRenewalMs, lifetimeMs / 2))
+  const lifetimeMs = Number(authenticator.sessionLifetime)
+  if (!lifetimeMs) return Number.POSITIVE_INFINITY
+  const thresholdMs = Number.isNaN(Number(reauthenticationThreshold)) ? usualThresholdMs : reauthenticationThreshold
+  return now() + Math.max(lifetimeMs - thresholdMs, Math.min(minRenewalMs, lifetimeMs / 2))
 }
 
 interface BareMessage {

@@ -188,6 +188,11 @@ test.each<[string, Options, (setting: Setting) => Promise<unknown>]>([
     },
   ],
   [
+    'a SASL session without an end, and a reauthenticationThreshold from an unset variable',
+    { sasl, reauthenticationThreshold: Number.NaN },
+    ({ send, broker }) => send(0).then(() => broker.answer(0)),
+  ],
+  [
     'SASL with a broker before Kafka 1.0',
     { sasl, sessionMs: null },
     ({ send, broker }) => send(0).then(() => broker.answer(0)),
@@ -211,6 +216,13 @@ test('a session that is shorter than reauthenticationThreshold is not renewed tw
   const { send, broker } = await start({ sasl, sessionMs: 5000, enforceRequestTimeout: false })
   for (const id of [0, 1, 2]) await pass(600).then(() => send(id))
   expect(broker.written).toEqual(['sign-in at 0', '0 at 600', 'sign-in at 1200', '1 at 1200', '2 at 1800'])
+})
+
+test('a reauthenticationThreshold that is no number counts as the default', async () => {
+  const options = { sasl, sessionMs: 12_000, reauthenticationThreshold: Number.NaN, enforceRequestTimeout: false }
+  const { send, broker } = await start(options)
+  for (const id of [0, 1]) await pass(1500).then(() => send(id))
+  expect(broker.written).toEqual(['sign-in at 0', '0 at 1500', 'sign-in at 3000', '1 at 3000'])
 })
 
 test('the time limit of a request begins when it is sent', async () => {
