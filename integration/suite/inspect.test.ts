@@ -81,8 +81,8 @@ test('a stable stock group is predicted exactly, whatever the order of its topic
   const before = await group.settled()
   const { whatIf, deploy } = await inspect(group, '--reasons', '--deploy')
   expect(whatIf!.answer).toMatchObject({ strategy: 'kafkajs', moved: 0 })
-  expect(deploy!.now!.moved).toBeGreaterThan(deploy!.sticky.moved)
-  expect(deploy!.handOver.moved).toBe(20)
+  expect(deploy!.now!.moved.max).toBeGreaterThan(deploy!.sticky.moved.max)
+  expect(deploy!.handOver.moved).toEqual({ min: 20, max: 20 })
 
   const leaving = (await inspect(group, '--remove', group.member('b').memberId!)).whatIf!
   await group.member('b').stop()

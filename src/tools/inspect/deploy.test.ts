@@ -33,6 +33,7 @@ function settled(
   fakeCluster(topics, groupOf(Object.fromEntries(described), protocol))
 }
 
+const exactly = (count: number) => ({ min: count, max: count })
 const pods = presets[0]!.start.consumers.map(({ id }) => id)
 
 test.each([
@@ -47,14 +48,26 @@ test.each([
     return { moved, stopped }
   }
   const { deploy, whatIf } = await inspectJson(`--deploy ${flags}`)
-  expect([deploy!.handOver, whatIf]).toEqual([{ moved: 72, stopped: 72 }, null])
+  expect([deploy!.handOver, whatIf]).toEqual([{ moved: exactly(72), stopped: exactly(72) }, null])
   // The pods stop in another order.
   for (const [predicted, lab] of [
     [deploy!.now!, figuresOf('kafkajs')],
     [deploy!.sticky, figuresOf('sticky')],
   ] as const) {
-    expect(predicted.stopped).toBe(lab.stopped)
-    expect(Math.abs(predicted.moved / lab.moved - 1)).toBeLessThan(0.15)
+    expect(predicted.stopped.max).toBe(lab.stopped)
+    expect(Math.abs(predicted.moved.max / lab.moved - 1)).toBeLessThan(0.15)
+  }
+})
+
+test('the ranges hold the medians that docs/benchmarks.md has for a real deploy', async () => {
+  settled('kafkajs', 'RoundRobinAssigner', { orders: 72 }, pods)
+  const { now, sticky } = (await inspectJson('--deploy')).deploy!
+  for (const [{ moved }, measured] of [
+    [now!, 200],
+    [sticky, 89],
+  ] as const) {
+    expect(moved.min).toBeLessThanOrEqual(measured)
+    expect(moved.max).toBeGreaterThanOrEqual(measured)
   }
 })
 
@@ -63,11 +76,11 @@ test('prints the three ways, also for a saved group', async () => {
   const file = fileWith('')
   const [, text = ''] = (await inspect(`--deploy --save ${file}`)).stdout.split(/\n\n(?=A rolling)/)
   expect(
-    text.replace(/\d{3}(?= +360)/g, 'nnn'),
+    text.replace(/\d{3}(?=[-\d]* +216-360)/g, 'nnn'),
   ).toContain(`8 pods with 72 partitions, with maxSurge 2 and maxUnavailable 2:
     moves   pauses
-      nnn      360  as it runs now (kafkajs)
-      nnn      360  with stickyAssignor()
+  nnn-nnn  216-360  as it runs now (kafkajs)
+   72-nnn  216-360  with stickyAssignor()
        72       72  with cooperativeStickyAssignor() and handOver()
 `)
   expect((await run(`inspect --replay ${file} --deploy`)).stdout).toBe(
@@ -77,12 +90,14 @@ test('prints the three ways, also for a saved group', async () => {
 
 test('co-partitioned topics stay together during the deploy', async () => {
   settled('sticky', 'cooperative-sticky', { a: 1, b: 1 }, ['x'], { coPartitioned: [['a', 'b']] })
-  expect((await inspectJson('--deploy')).deploy!.now).toEqual({ moved: 2, stopped: 2 })
+  expect((await inspectJson('--deploy')).deploy!.now).toEqual({ moved: exactly(2), stopped: exactly(2) })
 })
 
 test('gives no figure for a strategy that it does not know', async () => {
   settled('range', 'mine', { t: 4 }, ['x', 'y'])
-  expect((await inspect('--deploy')).stdout).toMatch(/\? {2}as it runs now: there is no model.*\n +\d+ +\d+ {2}with/)
+  expect((await inspect('--deploy')).stdout).toMatch(
+    /\? {2}as it runs now: there is no model.*\n +[\d-]+ +[\d-]+ {2}with/,
+  )
 })
 
 test.each([
@@ -112,7 +127,7 @@ test('with any subscriptions, units, weights and limits, the prediction ends, an
     fc.property(group, limits, (given, flags) => {
       const request = readRequest({ ...given, strategy: 'cooperative-sticky' })
       const { now, sticky, handOver, partitions } = predictDeploy(request, limitsOf(flags), 'own')
-      expect(Math.min(now!.moved, sticky.moved, handOver.moved)).toBeGreaterThanOrEqual(partitions)
+      expect(Math.min(now!.moved.min, sticky.moved.min, handOver.moved.min)).toBeGreaterThanOrEqual(partitions)
     }),
     { numRuns: 200 },
   )

@@ -6,7 +6,7 @@ import { StickyAssignorError } from '../../support/errors'
 import { InputError, matchFlag, UsageError } from '../command'
 import type { DryRunRequest } from '../plan/read-request'
 import { begin, playStep, type Way } from '../scenario/play'
-import { deployOf, podId, type Service } from '../scenario/scenario'
+import { deployOf, podId, type Service, type Step } from '../scenario/scenario'
 import { coPartitionedIn } from './request'
 
 /** Reads a Deployment's limits. Each is a number of pods or a percentage, as in Kubernetes. */
@@ -43,14 +43,10 @@ export function predictDeploy(
     commonPrefix(service.consumers.map(({ id }) => id)),
   )
   function play(way: Way) {
-    const total = { moved: 0, stopped: 0 }
-    let last = begin(way, service)
-    for (const step of steps) {
-      last = playStep(way, last, step)
-      total.moved += last.moved
-      total.stopped += last.stopped
-    }
-    return total
+    // A pod that hands over stays until its successor has joined.
+    const totals = (way.handsOver ? [steps] : [steps, withQuickStarts(steps)]).map(each => totalOf(way, service, each))
+    const range = (counts: number[]) => ({ min: Math.min(...counts), max: Math.max(...counts) })
+    return { moved: range(totals.map(({ moved }) => moved)), stopped: range(totals.map(({ stopped }) => stopped)) }
   }
   function playOwn() {
     try {
@@ -75,6 +71,27 @@ export function predictDeploy(
     sticky,
     handOver: play({ strategy: 'cooperative-sticky', handsOver: true }),
   }
+}
+
+function totalOf(way: Way, service: Service, steps: readonly Step[]) {
+  const total = { moved: 0, stopped: 0 }
+  let last = begin(way, service)
+  for (const step of steps) {
+    last = playStep(way, last, step)
+    total.moved += last.moved
+    total.stopped += last.stopped
+  }
+  return total
+}
+
+/**
+ * Kubernetes creates new pods as it stops old ones. The others learn of a stop only at their next heartbeat, and the
+ * rebalance waits for their handlers. Pods that start within that time join the same rebalance.
+ */
+function withQuickStarts(steps: readonly Step[]): Step[] {
+  const merged: Step[] = []
+  for (const step of steps) merged.push(step[0]!.do === 'start' ? [...(merged.pop() ?? []), ...step] : step)
+  return merged
 }
 
 function serviceOf(request: DryRunRequest): Service {

@@ -27,7 +27,7 @@ test('predictions follow the weights', async () => {
   weighted(JSON.stringify(weights))
   const { whatIf, deploy } = await inspectJson('--add 1 --deploy')
   expect(whatIf!.members[0]).toMatchObject({ memberId: 'a', after: { t: [0] }, gains: {} })
-  expect(deploy!.handOver.moved).toBe(8)
+  expect(deploy!.handOver.moved).toEqual({ min: 8, max: 8 })
 })
 
 test('even counts are not called balanced against the weights', async () => {
