@@ -1,7 +1,7 @@
 // A group is planned with its leader's weights. The leader states them in its own assignment, where DescribeGroups shows
 // them. In the subscriptions, they would fill the group's record in __consumer_offsets once for each member.
 
-import { weightsProblem } from '../planner/input/weights'
+import { unusedWeights, weightsProblem } from '../planner/input/weights'
 import type { Weights } from '../planner/types'
 import { decodeAssignment, isWritable } from '../protocol'
 import { list } from '../report/log-lines'
@@ -37,7 +37,7 @@ export function warnOfUnusedWeights(
   subscribed: ReadonlySet<string>,
   weights: Weights = {},
 ): void {
-  const topics = list(Object.keys(weights).filter(topic => !subscribed.has(topic)))
+  const topics = list(unusedWeights(subscribed, weights))
   const message = `The option weights names topics that no member subscribes to (${topics}); check their spelling`
   if (topics) reporter.warnOnce('weights-unused', { topics }, message)
 }

@@ -45,6 +45,9 @@ const weightIn = (stated: Weights[string], id: number) =>
 export const weightOf = (weights: Weights | undefined, topic: string, id: number): number =>
   weightIn(statedFor(weights, topic), id)
 
+export const unusedWeights = (subscribed: ReadonlySet<string>, weights: Weights = {}): string[] =>
+  Object.keys(weights).filter(topic => !subscribed.has(topic))
+
 /** Returns each partition's weight, or undefined if `weights` names no topic. */
 export function* readWeights({ topics, start }: NumberedGroup, weights: Weights = {}): Work<Float64Array | undefined> {
   if (Object.keys(weights).length === 0) return undefined

@@ -40,14 +40,23 @@ export function loadLines(load: Load, { protocol }: GroupReport): string[] {
     ]
   const [before, after] = [members[0]!.perSecond, advice.heaviestPerSecond]
   const gain = `${Math.round(100 * (1 - after / before))}% off the heaviest member, from ${short(before)} to ${short(after)} records a second`
+  const assignor = protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'
+  if (Object.keys(advice.weights).length === 0)
+    return [
+      ...lines,
+      `Balancing by number would take ${gain}, with ${counted(advice.moves, 'move')}.`,
+      `The partitions are about equally busy, so use ${assignor} without weights.`,
+    ]
   return [
     ...lines,
     `Weights would take ${gain}, with ${counted(advice.moves, 'move')}.`,
     ...(alone ? [`That is the limit, because ${alone}. To go lower, ${remedy}.`] : []),
     ...(advice.idleTopics.length > 0
-      ? [`No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times.`]
+      ? [
+          `No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times, or one member can get most of it.`,
+        ]
       : []),
-    `Give ${protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'} this option on all members:`,
+    `Give ${assignor} this option on all members:`,
     '',
     `  ${advice.option}`,
   ]

@@ -80,9 +80,9 @@ test('chance does not pass for a busy partition, and does not hide one', () => {
 })
 
 /** A group whose logs grow by these records with each request for their ends. */
-function growing(records: number[]) {
+function growing(records: number[], a = [0, 1], b = [2, 3]) {
   const has = (t: number[]) => ({ topics: ['t'], assigned: { t } })
-  const broker = fakeCluster({ t: 4 }, groupOf({ a: has([0, 1]), b: has([2, 3]) }))
+  const broker = fakeCluster({ t: 4 }, groupOf({ a: has(a), b: has(b) }))
   const ends = records.map(() => 10_000)
   broker.listOffsets = async ({ topics }) => ({
     responses: topics.map(({ topic, partitions }) => ({
@@ -104,6 +104,13 @@ test.each([
 ])('--load watches logs that grow by %j', async (records, output) => {
   growing(records)
   expect(await inspect('--load --seconds 1')).toEqual({ status: 0, stdout: expect.stringMatching(output), stderr: '' })
+})
+
+test('even traffic on uneven shares, as under outdated weights, needs no option', async () => {
+  growing([100, 100, 100, 100], [0], [1, 2, 3])
+  expect((await inspect('--load --seconds 1')).stdout).toMatch(
+    /\n\nBalancing by number would take 33% off.* 1 move\.\n.*equally busy, so use \w+\(\) without weights\.\n$/,
+  )
 })
 
 test('gives no advice without all ends, or without members', async () => {

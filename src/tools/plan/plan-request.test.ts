@@ -33,6 +33,12 @@ test('with weights, the response has the load, and its minimumMoves are those of
   expect(response).toMatchObject({ assignment: { A: { t: [0] } }, minimumMoves: 2, load: { heaviest: 10, mean: 7.5 } })
 })
 
+test('the response names the topics in weights that no member subscribes to', () => {
+  const unused = (weights: object) =>
+    planFromJson({ strategy: 'sticky', topics: { t: 2, u: 1 }, weights, members: [A] }).unusedWeights
+  expect([unused({ t: 2, T: 2, u: 2, default: 2 }), unused({ t: 2 })]).toEqual([['T', 'u', 'default'], undefined])
+})
+
 test('minimumMoves gives no share to a member that waits or leaves', () => {
   const { withheld, minimumMoves } = plan(
     'cooperative-sticky',

@@ -1,3 +1,4 @@
+import { unusedWeights } from '../../planner/input/weights'
 import { partitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import type { PartitionList } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
@@ -31,6 +32,9 @@ export function responseTo(request: DryRunRequest, leftBy?: (partition: string) 
     plan.memberIds.map(id => [id, partitionsByTopic(canonicalPartitions(listsOf(id)))] as const)
   // `Object.fromEntries` also copes with a member named `__proto__`.
   const nonEmpty = (all: ReturnType<typeof shares>) => Object.fromEntries(all.filter(([, share]) => sizeOf(share) > 0))
+  const unused = request.weights
+    ? unusedWeights(new Set(request.members.flatMap(({ topics }) => topics)), request.weights)
+    : []
   return {
     strategy,
     /** The partitions that are assigned in this rebalance. Every member has an entry, possibly empty. */
@@ -42,6 +46,7 @@ export function responseTo(request: DryRunRequest, leftBy?: (partition: string) 
     withheld: nonEmpty(shares(id => plan.withheld(id))),
     revoked: nonEmpty(shares(id => plan.revoked(id))),
     ...(handOver && { handOver: { ...handOver, incoming: nonEmpty(shares(id => plan.incoming(id))) } }),
+    ...(unused.length > 0 && { unusedWeights: unused }),
     metadataProblems: request.members.flatMap(({ memberId, metadataProblem: message }) =>
       message ? { memberId, message } : [],
     ),
