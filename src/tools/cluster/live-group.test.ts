@@ -37,8 +37,15 @@ test.each([
 test('believes that a group is Dead only when the replicas of __consumer_offsets are in sync', async () => {
   responding([...Array(7).fill(dead), stable], { listGroups: async () => ({ groups: [] }) })
   let checks = 0
-  const partition = () => ({ leader: 2, leaderEpoch: 0, isUnderReplicated: ++checks < 3 })
-  jest.spyOn(Cluster.prototype, 'partitions').mockImplementation(() => [partition()])
+  // A refresh reads the partitions too, as often as its random back-off allows.
+  const partition = {
+    leader: 2,
+    leaderEpoch: 0,
+    get isUnderReplicated() {
+      return ++checks < 3
+    },
+  }
+  jest.spyOn(Cluster.prototype, 'partitions').mockImplementation(() => [partition])
   expect([(await inspectJson('--timeout 20000')).error?.code, checks]).toEqual(['STICKY_ERR_NO_SUCH_GROUP', 4])
 })
 

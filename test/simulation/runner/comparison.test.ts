@@ -40,7 +40,7 @@ const oneMember: Task = {
 /** None of these changes a time, or anything that a check looks at. */
 const bugs = {
   'a byte of a request': {
-    pattern: /maxBytes: integer\(group\.maxBytes\)/,
+    pattern: /maxBytes: atLeast\(0, 'maxBytes', group\.maxBytes\)/,
     replacement: '$& + 1',
     shows: /sends Fetch .*maxBytes: 10485761/,
   },

@@ -33,10 +33,9 @@ export default {
     {},
     onlyConnectFails,
   ),
-  'run() does not crash when the brokers function fails a connect() that is not awaited': starts(
+  'no call fails when the brokers function fails once in a start that awaits nothing': starts(
     { steps: nothingAwaited, brokers: 'async', failsFirst: 'brokers' },
     { stockFails: true },
-    onlyConnectFails,
   ),
   'connect() succeeds just after a disconnect() that is not awaited': starts(
     { steps: [['connect', { ms: 5 }], ['disconnect'], ['connect', 'result'], ['subscribe', 'result'], ['run']] },
