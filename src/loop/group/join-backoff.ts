@@ -5,10 +5,7 @@ import { now } from '../../support/timing'
 const usualRefusals = 3
 
 /** Decides when a member may join again after an attempt has failed, or the coordinator has refused it. */
-export class JoinBackoff {
-  /** The end of the back-off, by `now()`. */
-  retryAt = 0
-  private readonly backoff = new Backoff()
+export class JoinBackoff extends Backoff {
   /**
    * How many attempts to join the coordinator has refused, with REBALANCE_IN_PROGRESS or a lost membership, since it
    * last acknowledged a heartbeat outside a round.
@@ -16,9 +13,9 @@ export class JoinBackoff {
   private refusals = 0
 
   /** Counts a failed attempt, and returns how many have failed in a row. Throws `error` if no retry is allowed. */
-  failed(error: unknown): number {
-    this.retryAt = now() + this.backoff.failed(error)
-    return this.backoff.failures
+  attemptFailed(error: unknown): number {
+    this.retryAt = now() + this.failed(error)
+    return this.failures
   }
 
   /**
@@ -28,11 +25,6 @@ export class JoinBackoff {
   refused(): void {
     const excess = ++this.refusals - usualRefusals
     this.retryAt = Math.max(now(), this.retryAt + (excess > 0 ? backoffMs(excess) : 0))
-  }
-
-  /** Called after a successful round. */
-  joined(): void {
-    this.backoff.succeeded()
   }
 
   /** Called when the coordinator has acknowledged a heartbeat outside a round. */

@@ -277,7 +277,7 @@ export class Member {
       listener.joining(membership.rejoinReason!)
       return rounds.joinAndSync()
     })
-    this.backoff.joined()
+    this.backoff.succeeded()
     if (!membership.lastRound) this.group.inBackground(() => this.topicWatch.readAtStart())
     const { round, gained, assignedTopics } = rounds.apply(synced, this.ownership.mustStay)
     membership.enter('consuming')
@@ -344,7 +344,7 @@ export class Member {
 
   private retryOrFail(error: unknown): void {
     try {
-      const failures = this.backoff.failed(error)
+      const failures = this.backoff.attemptFailed(error)
       this.group.inBackground(() => logFailedJoin(this.group, error, failures))
       this.membership.rejoin(groupIsRebalancing)
     } catch {

@@ -1,10 +1,10 @@
+import { Backoff } from '../../cluster/failures'
 import { now } from '../../support/timing'
 import type { Partition } from '../group/partitions'
 import { CommittedOffset } from './commits/committed-offset'
 import type { BufferedRecords } from './fetching/fetch-buffer'
 import { Cursor } from './positions/cursor'
 import { KnownLog } from './positions/known-log'
-import { RequestBackoff } from './request-backoff'
 import type { Service } from './service'
 
 let statesCreated = 0
@@ -24,7 +24,8 @@ export class PartitionState {
   readonly cursor: Cursor
   readonly committed = new CommittedOffset()
   readonly log = new KnownLog()
-  readonly backoff = new RequestBackoff()
+  /** For its lookups and Fetch requests. The delay ends when a Fetch succeeds, or there is a new leader or position. */
+  readonly backoff = new Backoff()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
   /**

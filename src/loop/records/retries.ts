@@ -56,13 +56,13 @@ export class Retries {
       const delayMs = state.backoff.failed(error)
       const remainingMs = this.retryAt - now()
       if (remainingMs <= 0 || remainingMs > 2 * delayMs) this.retryAt = now() + delayMs
-      state.backoff.waitUntil(this.retryAt)
+      state.backoff.retryAt = this.retryAt
       void this.run.cluster.refresh([state])
     } catch {
       // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes
       // the consumer, and a fatal error is treated like an error of the handler. But until the loop has started and
       // `onPartitionsAssigned` has succeeded, the request is only retried.
-      if (!this.run.isRunning || state.partition.phase === 'waiting') state.backoff.waitUntil(now() + maxBackoffMs)
+      if (!this.run.isRunning || state.partition.phase === 'waiting') state.backoff.retryAt = now() + maxBackoffMs
       else if (kindOf(error) === 'denied') this.run.crash(error)
       else if (this.mayAttemptOrWake(state)) this.failed(state, error)
     }

@@ -44,7 +44,7 @@ test.each<[string, (setting: Setting) => unknown, boolean]>([
   ['without a free connection', ({ update, b, c }) => [update(b), update(c)], false],
   ['without a position', ({ a }) => needLookup(a, 'latest'), false],
   ['that is paused', ({ paused }) => paused.add(0), false],
-  ['that backs off', ({ a }) => a.backoff.waitUntil(now() + 1), false],
+  ['that backs off', ({ a }) => (a.backoff.retryAt = now() + 1), false],
 ])('whether a partition %s is starved', async (_, change, isStarved) => {
   const setting = start()
   change(setting)
@@ -97,7 +97,7 @@ test.each<[string, number, (setting: Setting) => unknown, number[] | undefined]>
   ['a lookup of the log start', 500, ({ b, c }) => [needLookup(b, 'earliest'), needLookup(c, 'latest')], undefined],
   ['a lookup of the log start', 1, ({ b }) => needLookup(b, 'earliest'), undefined],
   ['a slow one', 1, ({ b }) => [needLookup(b, 'earliest'), jest.advanceTimersByTime(startTogetherMs)], [1, minMs]],
-  ['a failed lookup', 500, ({ b }) => [needLookup(b, 'earliest'), b.backoff.waitUntil(1)], [500, 5000]],
+  ['a failed lookup', 500, ({ b }) => [needLookup(b, 'earliest'), (b.backoff.retryAt = 1)], [500, 5000]],
   ['a lookup behind a handler', 500, ({ b, occupy }) => [occupy(b), needLookup(b, 'bounds')], [500, 5000]],
   ['a paused lookup', 500, ({ b, paused }) => [paused.add(1), needLookup(b, 'earliest')], [500, 5000]],
 ])('what %s beside it does to the minBytes (%i) and the wait of a Fetch', (_, minBytes, change, expected) => {
@@ -137,7 +137,7 @@ test.each<[string, (setting: Setting) => unknown, number | null]>([
   ['all workers are busy', ({ occupy, c }) => occupy(c), lingerMs],
   ['it has a backlog', ({ occupy, a, c }) => [occupy(c), a.cursor.backlogSeen(true)], 0],
   ['it has records and no backlog', ({ a }) => a.cursor.recordsFetched(records(0, 1)), null],
-  ['it backs off', ({ a }) => a.backoff.waitUntil(now() + 70), 70],
+  ['it backs off', ({ a }) => (a.backoff.retryAt = now() + 70), 70],
   ['its handler backs off', ({ retries, a }) => retries.failed(a, new Error('no')), null],
 ])('how soon after a response a partition is fetched if %s', async (_, change, ms) => {
   const setting = start()
@@ -208,7 +208,7 @@ test.each<[string, Options, number, object, (number | null)[]]>([
   for (const ms of pauses) {
     await pass(afterMs)
     await respond(nothing, result)
-    b.backoff.end()
+    b.backoff.retryAt = 0
     expect(delayOf(a, b)).toBe(ms)
   }
 })

@@ -53,7 +53,7 @@ export class FetchResults {
       return
     }
     backoff.succeeded()
-    backoff.end()
+    backoff.retryAt = 0
     state.log.noteResponse(fetched, state.committed.offset)
     if (state.log.needsCheck) return
     if (hasRecords) cursor.recordsFetched(fetched)

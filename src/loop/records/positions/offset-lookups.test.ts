@@ -81,7 +81,7 @@ test.each([
 ])('a new leader ends the back-off that a failed request has caused (%#)', (leader, retryAt) => {
   const { a, update, leaders } = fakeLookups(null)
   update()
-  a.backoff.waitUntil(1e9)
+  a.backoff.retryAt = 1e9
   leaders.fill(leader)
   update()
   expect([a.backoff.retryAt, a.cursor.lookup]).toEqual([retryAt, leader === 2 ? 'bounds' : null])

@@ -56,7 +56,7 @@ export class OffsetLookups {
     for (const state of changed) {
       const leader = cluster.leaderOf(state.topic, state.partition.id)?.nodeId
       // The back-off was caused by the former leader's errors, so a request to the new leader need not wait for it.
-      if (state.log.isNewLeader(leader)) state.backoff.end()
+      if (state.log.isNewLeader(leader)) state.backoff.retryAt = 0
       state.log.noteLeader(leader, cluster.partitions(state.topic)[state.partition.id]?.leaderEpoch)
       if (state.log.needsCheck) state.cursor.logMayHaveChanged()
     }

@@ -70,7 +70,7 @@ test('a check waits for a leader that cannot be reached, and goes on without one
   const outcomes: string[] = []
   for (const error of [down, down, down, refusal, null]) {
     a.cursor.logMayHaveChanged()
-    a.backoff.end()
+    a.backoff.retryAt = 0
     await lookUp(logOf(0, 9))
     const asked = requestFor('epochEnd')
     await (error ? asked?.fail(error) : asked?.respond({}))

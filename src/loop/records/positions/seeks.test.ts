@@ -5,7 +5,7 @@ import { type FakeRun, fakeRun, type LaterLookup } from '../testing/fake-run'
 test('a seek waits for the committed offset and the handler, then ends a back-off and is committed', async () => {
   const { run, seeks, starts, gain, b, occupy, passes, sentCommits } = fakeRun()
   const a = gain(0)
-  a.backoff.waitUntil(1e9)
+  a.backoff.retryAt = 1e9
   seeks.request('t-9', 7n)
   seeks.request(a.name, 7n)
   await pass()

@@ -142,7 +142,7 @@ export class Seeks {
     this.applied.set(state, { offset, afterTurn: state.lastTurn })
     state.committed.sought()
     state.cursor.sought(this.starts.targetOfSeek(state, offset))
-    state.backoff.end()
+    state.backoff.retryAt = 0
     if (state.cursor.position !== null) this.commits.moved(state)
   }
 }
