@@ -46,7 +46,7 @@ test('a member claims no partition that has vanished, but one that its metadata 
 test('a member names its revoked partitions and the co-partitioned lists that it subscribes to in full', () => {
   const { subscription, partitions } = fakeMember()
   subscription.subscribe(['t', 'u'])
-  subscription.rememberRevoked(t(2))
+  subscription.revoked = t(2)
   expect(['cooperative-sticky', 'sticky'].map(name => claims(subscription, name).revoked)).toEqual([t(2), undefined])
   subscription.configure(subscription.strategies, {
     coPartitioned: [

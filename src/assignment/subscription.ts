@@ -58,15 +58,18 @@ type SubscriptionOptions = Pick<AssignorOptions, 'rackId' | 'coPartitioned'>
 export class Subscription {
   /** Set for a static member whose successor could inherit its timeouts. */
   timeouts: Timeouts | undefined
+  /** The names of this package's assignors in the consumer's `partitionAssigners`, in their order. */
+  strategies: readonly string[] = []
+  /** The last assignment, which the member reports when it rejoins. `rememberAssignment()` sets it. */
+  last: LastAssignment | null = null
+  /** The partitions that were revoked from this member in its last round. They have no new owner yet. */
+  revoked: readonly PartitionList[] = []
   #options: SubscriptionOptions = {}
   /** For each topic of `coPartitioned`, the first topic of its list. */
   #firstTopics = new Map<string, string>()
   #topics: readonly string[] = []
-  #strategies: readonly string[] = []
-  #last: LastAssignment | null = null
   /** The partitions that this member held for `last`. Empty if `last` was inherited from a crashed process. */
   #lastHeld: readonly HeldPartition[] = []
-  #revoked: readonly PartitionList[] = []
 
   constructor(
     private readonly partitions: Holdings,
@@ -76,7 +79,7 @@ export class Subscription {
   ) {}
 
   configure(strategies: readonly string[], options: SubscriptionOptions = {}): void {
-    this.#strategies = strategies
+    this.strategies = strategies
     this.#options = options
     const lists = options.coPartitioned ?? []
     this.#firstTopics = new Map(lists.flatMap(list => list.map(topic => [topic, list[0]!] as const)))
@@ -95,11 +98,6 @@ export class Subscription {
     return this.readable(this.#topics)
   }
 
-  /** The names of this package's assignors in the consumer's `partitionAssigners`, in their order. */
-  get strategies(): readonly string[] {
-    return this.#strategies
-  }
-
   get coPartitioned(): readonly (readonly string[])[] {
     return (this.#options.coPartitioned ?? []).map(this.readable).filter(list => list.length > 1)
   }
@@ -107,23 +105,9 @@ export class Subscription {
   /** A key that the partitions of one unit share (see units.ts). */
   readonly unitOf = ({ topic, id }: HeldPartition): string => nameOf(this.#firstTopics.get(topic) ?? topic, id)
 
-  /** The last assignment, which the member reports when it rejoins. */
-  get last(): LastAssignment | null {
-    return this.#last
-  }
-
-  /** The partitions that were revoked from this member in its last round. They have no new owner yet. */
-  get revoked(): readonly PartitionList[] {
-    return this.#revoked
-  }
-
   rememberAssignment(generation: number, partitions: readonly PartitionList[]): void {
-    this.#last = { generation, partitions }
+    this.last = { generation, partitions }
     this.#lastHeld = this.partitions.assigned
-  }
-
-  rememberRevoked(partitions: readonly PartitionList[]): void {
-    this.#revoked = partitions
   }
 
   /**

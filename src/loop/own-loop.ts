@@ -57,7 +57,7 @@ export class OwnLoop {
   configure(strategies: readonly string[], options: AssignorOptions): void {
     this.options = options
     this.group.configure(strategies, options)
-    this.group.callbacks.configure(options)
+    this.group.callbacks.options = options
   }
 
   /** Leaves the consumer to kafkajs' loop for good. */

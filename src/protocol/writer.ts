@@ -5,25 +5,22 @@ const initialBytes = 256
 
 /** Writes Kafka's primitive protocol types (integers, strings, bytes and arrays) into a buffer that grows as needed. */
 export class Writer {
+  /** How many bytes have been written. */
+  length = 0
   private bytes = new Uint8Array(initialBytes)
   private view = new DataView(this.bytes.buffer)
-  private offset = 0
 
   get written(): Uint8Array {
-    return this.bytes.slice(0, this.offset)
-  }
-
-  get length(): number {
-    return this.offset
+    return this.bytes.slice(0, this.length)
   }
 
   copyTo(target: Uint8Array): void {
-    target.set(this.bytes.subarray(0, this.offset))
+    target.set(this.bytes.subarray(0, this.length))
   }
 
   /** Makes the writer empty, so that it can be used again. It does not keep a large buffer. */
   clear(): void {
-    this.offset = 0
+    this.length = 0
     if (this.bytes.length > 2 ** 16) this.use(new Uint8Array(initialBytes))
   }
 
@@ -33,8 +30,8 @@ export class Writer {
   }
 
   private makeRoom(size: number): void {
-    if (this.offset + size <= this.bytes.length) return
-    const larger = new Uint8Array(2 * (this.offset + size))
+    if (this.length + size <= this.bytes.length) return
+    const larger = new Uint8Array(2 * (this.length + size))
     larger.set(this.bytes)
     this.use(larger)
   }
@@ -45,37 +42,37 @@ export class Writer {
 
   unsignedVarint(value: number): void {
     this.makeRoom(1)
-    this.bytes[this.offset++] = value < 0x80 ? value : (value & 0x7f) | 0x80
+    this.bytes[this.length++] = value < 0x80 ? value : (value & 0x7f) | 0x80
     if (value >= 0x80) this.unsignedVarint(value >>> 7)
   }
 
   int8(value: number): void {
     this.makeRoom(1)
-    this.view.setInt8(this.offset++, value)
+    this.view.setInt8(this.length++, value)
   }
 
   int16(value: number): void {
     this.makeRoom(2)
-    this.view.setInt16(this.offset, value)
-    this.offset += 2
+    this.view.setInt16(this.length, value)
+    this.length += 2
   }
 
   int32(value: number): void {
     this.makeRoom(4)
-    this.view.setInt32(this.offset, value)
-    this.offset += 4
+    this.view.setInt32(this.length, value)
+    this.length += 4
   }
 
   int64(value: bigint): void {
     this.makeRoom(8)
-    this.view.setBigInt64(this.offset, value)
-    this.offset += 8
+    this.view.setBigInt64(this.length, value)
+    this.length += 8
   }
 
   string(value: string): void {
     // Reserve room for the worst case: 2 bytes for the length, and 3 bytes of UTF-8 for each UTF-16 code unit.
     this.makeRoom(2 + 3 * value.length)
-    const start = this.offset + 2
+    const start = this.length + 2
     let { length } = value
     for (let i = 0; i < length; i++) {
       const unit = value.charCodeAt(i)
@@ -86,7 +83,7 @@ export class Writer {
       this.bytes[start + i] = unit
     }
     this.int16(length)
-    this.offset += length
+    this.length += length
   }
 
   /** A string of a flexible version (KIP-482). */
@@ -108,8 +105,8 @@ export class Writer {
 
   raw(value: Uint8Array): void {
     this.makeRoom(value.length)
-    this.bytes.set(value, this.offset)
-    this.offset += value.length
+    this.bytes.set(value, this.length)
+    this.length += value.length
   }
 
   strings(values: readonly string[]): void {

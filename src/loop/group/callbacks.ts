@@ -25,7 +25,7 @@ export interface PartitionsChange extends Pick<PartitionsEvent, 'memberId' | 'ge
 export class Callbacks {
   /** Counts the calls of partition callbacks that have thrown or timed out. */
   failures = 0
-  private options: AssignorOptions = {}
+  options: AssignorOptions = {}
   /** Each partition callback is chained to this, so it starts only after the one before has ended or timed out. */
   private queue: Promise<void> = Promise.resolve()
   private spentMs = { revoke: 0, assign: 0 }
@@ -34,14 +34,6 @@ export class Callbacks {
     private readonly reporter: Pick<Reporter, 'groupId' | 'callbackFailed' | 'callbackSlow'>,
     private readonly assignedCalls: Pick<AssignedCalls, 'add' | 'failed'>,
   ) {}
-
-  configure(options: AssignorOptions): void {
-    this.options = options
-  }
-
-  get hasOnPartitionsRevoked(): boolean {
-    return this.options.onPartitionsRevoked !== undefined
-  }
 
   get hasOnPartitionsAssigned(): boolean {
     return this.options.onPartitionsAssigned !== undefined

@@ -17,7 +17,7 @@ import { leaseOf } from './lease'
 
 /** Sends the requests of a member to the group coordinator. Holds this member's ids and generation. */
 export class Coordinator extends CoordinatorConnections {
-  /** This member's id; empty if it has none. */
+  /** This member's id. While it is empty, a JoinGroup asks for a new one. */
   memberId = ''
   /** The generation id from the last JoinGroup response; -1 while this consumer is not a member. */
   generation = -1
@@ -35,15 +35,6 @@ export class Coordinator extends CoordinatorConnections {
   /** How long to wait for a JoinGroup or SyncGroup response before sending the request again: half of `leaseOf()`. */
   private repeatAfterMs = maxDelayMs
   private sessionMs = maxDelayMs
-
-  /** Makes the next JoinGroup ask for a new member id. */
-  forgetMemberId(): void {
-    this.memberId = ''
-  }
-
-  forgetGeneration(): void {
-    this.generation = -1
-  }
 
   get identity(): MemberIdentity {
     return { groupId: this.groupId, memberId: this.memberId, groupGenerationId: this.generation }

@@ -29,7 +29,7 @@ export async function leaveGroup(
   const wantsToRemain = onStop === 'remain' || (onStop === 'default' && coordinator.instanceId !== null)
   // During a rebalance the member always leaves, because the other members would otherwise wait for its JoinGroup.
   const remains = !wasFenced && !wasRebalancing && wantsToRemain && (await isGroupStable(coordinator))
-  if (wasFenced || remains) coordinator.forgetMemberId()
+  if (wasFenced || remains) coordinator.memberId = ''
   const error = await outcomeOf(coordinator.memberId ? coordinator.leaveGroup() : coordinator.pendingLeave)
   const closeAt = now() + lastPlanMs
   while (membership.roundStep === 'sending-plan' && now() < closeAt) await coordinator.sleep(25)

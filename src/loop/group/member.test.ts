@@ -39,7 +39,7 @@ function leads(ownedPartitions: PartitionList[]): Step {
   return ({ broker }) => broker.joinGroup.mockResolvedValue({ ...joined, leaderId: 'a', members })
 }
 
-const slowCallback: Step = ({ callbacks }) => callbacks.configure({ onPartitionsAssigned: () => after(70) })
+const slowCallback: Step = ({ callbacks }) => (callbacks.options = { onPartitionsAssigned: () => after(70) })
 
 test.each<[string, number, Step[]]>([
   ['has partitions', 0, []],

@@ -142,7 +142,7 @@ export class Member {
     await this.leave()
     this.group.assignedCalls.runEnded(membership.options.maxPollIntervalMs)
     await Promise.all([heartbeats, this.deadMembers.deleteStateFile()])
-    coordinator.forgetGeneration()
+    coordinator.generation = -1
   }
 
   /**
@@ -261,7 +261,7 @@ export class Member {
     const { coordinator } = this.group
     membership.givesWayUntil = now() + ms
     this.handOver.crashed()
-    coordinator.forgetGeneration()
+    coordinator.generation = -1
     // The round that redistributes the crashed member's partitions waits for this member id, so give the id back.
     await sendLeaveGroup(coordinator)
     await waits.forInterruption(membership.givesWayUntil)
@@ -324,13 +324,13 @@ export class Member {
       const reason = refusedWith(typeOf(problem))
       // `lose()` reads the member id for `onPartitionsLost`, so the id is forgotten only afterwards.
       this.lose(reason)
-      if (isUnknownMember(problem)) coordinator.forgetMemberId()
+      if (isUnknownMember(problem)) coordinator.memberId = ''
       this.rejoinAfterRefusal(reason)
     } else if (isFenced(problem) && !membership.lastRound && !this.wasFenced) {
       // FENCED_INSTANCE_ID normally means that another process has this instance id. But at start-up, a coordinator
       // that just took over may still map it to the old process. A join without a member id replaces that entry.
       this.wasFenced = true
-      coordinator.forgetMemberId()
+      coordinator.memberId = ''
       this.lose('the new coordinator does not know this member')
       membership.rejoin('the new coordinator does not know this member')
     } else if (problem instanceof Fatal) this.fail(problem.error)
@@ -361,7 +361,7 @@ export class Member {
   private lose(reason: string): void {
     const { coordinator, partitions, reporter } = this.group
     if (this.membership.isInRound) coordinator.abortJoin()
-    coordinator.forgetGeneration()
+    coordinator.generation = -1
     this.membership.wasLost = true
     if (partitions.held.length > 0) reporter.lost(reason, partitions.held.length)
     this.handOver.lost()

@@ -92,7 +92,7 @@ test('a handler that hangs delays onPartitionsLost by half a session', async () 
 
 test('no record is handled until onPartitionsLost has finished, or half a session has passed', async () => {
   const { ownership, partitions, callbacks } = await start()
-  callbacks.configure({ onPartitionsLost: never })
+  callbacks.options = { onPartitionsLost: never }
   ownership.lose()
   expect(await timed(ownership.accept(partitions.assign(t(0), 2)))).toEqual([undefined, 15_000])
   expect(partitions.active).toHaveLength(1)

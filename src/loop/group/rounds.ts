@@ -181,7 +181,7 @@ export class Rounds {
     // the leader has not given them to another member yet.
     const released = subtract(listOf(joined.held.filter(({ phase }) => phase === 'gone')), assigned)
     const revoked = listOf([...partitions.draining, ...partitions.owed])
-    subscription.rememberRevoked(canonicalPartitions([...revoked, ...released]))
+    subscription.revoked = canonicalPartitions([...revoked, ...released])
     this.watchTopics(joined, plan)
     membership.synced(round)
     membership.noteStable(syncSentAt)

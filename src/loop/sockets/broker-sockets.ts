@@ -30,7 +30,7 @@ export class BrokerSockets {
    * True from the first Fetch, JoinGroup or SyncGroup to this broker until `disconnect()`. Only then is a spare socket
    * kept open. Until then the broker has served only short requests, such as Metadata, which any broker can answer.
    */
-  private isNeeded = false
+  isNeeded = false
   private readonly sockets = new Set<Socket>()
   private readonly senders = new Set<Sender>()
 
@@ -112,10 +112,6 @@ export class BrokerSockets {
     this.senders.delete(sender)
     for (const socket of this.sockets) socket.abandon(sender)
     this.closeSpare()
-  }
-
-  markNeeded(): void {
-    this.isNeeded = true
   }
 
   /**

@@ -64,7 +64,7 @@ class BrokerConnection implements Connection {
 
   send<Response>(request: Request<Response>, kind?: RequestKind): Promise<Response> {
     if (this.isClosed) return Promise.reject(closed())
-    if (kind === 'fetch' || kind === 'round') this.sockets.markNeeded()
+    if (kind === 'fetch' || kind === 'round') this.sockets.isNeeded = true
     if (!this.queue && this.isOwnFit(kind)) return this.own!.send(this, request, kind)
     const { failures } = this.sockets
     return new Promise((resolve, reject) => {

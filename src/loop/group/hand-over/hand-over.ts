@@ -204,7 +204,7 @@ export class HandOver {
     const warmUp = this.membership.options.onWarmUp ? ', make onWarmUp faster' : ''
     if (hasSuccessor)
       return `The successor has joined late or is still warming up, and gets ${partitions} before it is ready. Start it earlier${warmUp}, or ${raise}`
-    const callback = this.group.callbacks.hasOnPartitionsRevoked ? ', onPartitionsRevoked' : ''
+    const callback = this.group.callbacks.options.onPartitionsRevoked ? ', onPartitionsRevoked' : ''
     if (this.group.partitions.assigned.length === 0)
       return `The successor is ready, but a handler call, a commit${callback} or the last rebalance has not ended. If that is usual, ${raise}`
     return `No successor has taken ${partitions}. That is expected when the group shrinks, or the new version has dropped their topic. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or ${raise}`

@@ -102,7 +102,7 @@ export function fakeGroup(options: AssignorOptions = {}) {
   const membership = new Membership(group, config, settings)
   group.subscription.configure(['cooperative-sticky'])
   group.subscription.subscribe(['t'])
-  group.callbacks.configure(options)
+  group.callbacks.options = options
   group.cluster.open(['t'])
   group.cluster.update(metadata({ t: 4 }))
   group.coordinator.open(settings.instanceId())

@@ -32,8 +32,9 @@ function formatMetadata(count: number, committed: Ranges): string {
 export class CommitMetadata {
   /** Whether this run has seen or made a commit of any topic. */
   hasSeenCommit = false
+  /** True if the broker's `offset.metadata.max.bytes` leaves no room. Commits then go without metadata. */
+  isRefused = false
   private readonly lowest = new Map<string, number>()
-  private isRefused = false
 
   constructor(
     private readonly service: Pick<Service, 'fromBeginning'>,
@@ -76,11 +77,6 @@ export class CommitMetadata {
     const count = this.countOf(topic)
     if (!Number.isFinite(count)) return entry
     return { ...entry, metadata: formatMetadata(count, this.cluster.added.committedOf(topic)) }
-  }
-
-  /** Called if the broker's `offset.metadata.max.bytes` leaves no room. Commits then go without metadata. */
-  refused(): void {
-    this.isRefused = true
   }
 
   /** The lowest count so far. Of the topic's sizes only the first counts, as a smaller one may be a lagging broker's. */

@@ -205,7 +205,7 @@ export class CommitQueue {
   private failed(pending: Pending, error: unknown): void {
     const { membership, cluster, coordinator, reporter, commitMetadata, stoppedAt } = this.run
     if (pending.hasMetadata && typeOf(error) === 'OFFSET_METADATA_TOO_LARGE') {
-      commitMetadata.refused()
+      commitMetadata.isRefused = true
       reporter.featureUnavailable(
         'OffsetCommit with metadata',
         error,

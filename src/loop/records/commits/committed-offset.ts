@@ -10,7 +10,8 @@ const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
  * Tracks one partition's committed offset, and which of the records that were passed to the handler are uncommitted.
  */
 export class CommittedOffset {
-  private committed: bigint | null = null
+  /** The group's committed offset as far as this member knows; null if there is none. */
+  offset: bigint | null = null
   /** The offset at which reading began, if the group had no committed offset. */
   private initial: bigint | null = null
   /**
@@ -34,14 +35,9 @@ export class CommittedOffset {
   /** True once a seek has moved the partition. */
   private wasSought = false
 
-  /** The group's committed offset as far as this member knows; null if there is none. */
-  get offset(): bigint | null {
-    return this.committed
-  }
-
   /** The committed offset, or else the offset at which reading began. A position that equals this needs no commit. */
   get offsetOrInitial(): bigint | null {
-    return this.committed ?? this.initial
+    return this.offset ?? this.initial
   }
 
   /** Whether `offset` is still the group's old one, which the service has overruled. It then covers no record. */
@@ -83,7 +79,7 @@ export class CommittedOffset {
 
   /** Records the offset that the coordinator has accepted in a commit. */
   stored(offset: bigint): void {
-    this.committed = offsetOrNull(offset)
+    this.offset = offsetOrNull(offset)
     this.inTransaction = null
     // A commit before the first record says nothing of what the service has stored since its seek.
     if (this.deliveredTo !== null) this.overruled = false
@@ -91,7 +87,7 @@ export class CommittedOffset {
 
   /** Records the offset that the group had when this member got the partition. */
   foundAtAssignment(offset: bigint): void {
-    this.committed = offset
+    this.offset = offset
     this.atAssignment = offset
   }
 
@@ -108,8 +104,8 @@ export class CommittedOffset {
 
   /** Records the offset of a `sendOffsets()`. It counts as committed, although the transaction may yet be aborted. */
   sentInTransaction(offset: bigint): void {
-    this.committed = offsetOrNull(offset)
-    this.inTransaction = this.committed
+    this.offset = offsetOrNull(offset)
+    this.inTransaction = this.offset
     // The service has got as far as the group's old offset, so a transaction of its own may have committed that offset.
     if (this.atAssignment !== null && offset >= this.atAssignment) this.overruled = false
   }
@@ -175,7 +171,7 @@ export class CommittedOffset {
    * the last transaction are delivered again, its offset is forgotten, so that `uncommittedOffsets()` lists them again.
    */
   rewound(position: bigint, shown: bigint | null): void {
-    if (this.inTransaction !== null && position < this.inTransaction) this.committed = shown
+    if (this.inTransaction !== null && position < this.inTransaction) this.offset = shown
     this.inTransaction = null
   }
 }

@@ -27,8 +27,10 @@ export interface LogBounds {
  * as in kafkajs.
  */
 export class KnownLog {
-  #needsCheck = false
-  #epoch = -1
+  /** True if the log may have changed, until `checked()` is called. No fetched records may be used meanwhile. */
+  needsCheck = false
+  /** The leader epoch of the last fetched record batch; negative if there is none, or its format has no epochs. */
+  epoch = -1
   /** The offset after the last fetched record batch. */
   private fetchedTo = -1n
   private newestEpoch = -1
@@ -38,16 +40,6 @@ export class KnownLog {
   private newestLeader = { nodeId: -1, epoch: -1 }
   private wasFetched = false
   private epochErrors = 0
-
-  /** True if the log may have changed, until `checked()` is called. No fetched records may be used meanwhile. */
-  get needsCheck(): boolean {
-    return this.#needsCheck
-  }
-
-  /** The leader epoch of the last fetched record batch; negative if there is none, or its format has no epochs. */
-  get epoch(): number {
-    return this.#epoch
-  }
 
   /**
    * Whether `nodeId`, the leader in the current metadata, differs from the last known leader. False if either is
@@ -60,7 +52,7 @@ export class KnownLog {
   /** @param epoch the leader's epoch in the metadata; -1 if they have none */
   noteLeader(nodeId: number | undefined, epoch = -1): void {
     if (nodeId === undefined) return
-    this.#needsCheck ||= this.isNewLeader(nodeId) || (epoch >= 0 && epoch < this.leaderEpoch)
+    this.needsCheck ||= this.isNewLeader(nodeId) || (epoch >= 0 && epoch < this.leaderEpoch)
     this.leader = nodeId
     this.leaderEpoch = epoch
     if (epoch > this.newestLeader.epoch) this.newestLeader = { nodeId, epoch }
@@ -88,9 +80,9 @@ export class KnownLog {
     const isCommitBeyond = !this.wasFetched && committed !== null && committed > highWatermark && highWatermark >= 0n
     this.wasFetched = true
     this.newestEpoch = Math.max(this.newestEpoch, hasNewLeader ? firstEpoch : lastEpoch)
-    this.#needsCheck ||= hasNewLeader || isCommitBeyond
+    this.needsCheck ||= hasNewLeader || isCommitBeyond
     if (this.needsCheck || nextOffset < 0n) return
-    this.#epoch = lastEpoch
+    this.epoch = lastEpoch
     this.fetchedTo = nextOffset
   }
 
@@ -101,10 +93,10 @@ export class KnownLog {
 
   /** Called when the leader has reported the log's bounds. */
   checked(isRecreated = false): void {
-    this.#needsCheck = false
+    this.needsCheck = false
     this.epochErrors = 0
     if (!isRecreated) return
-    this.#epoch = this.newestEpoch = -1
+    this.epoch = this.newestEpoch = -1
     this.fetchedTo = -1n
     this.newestLeader = { nodeId: this.leader!, epoch: this.leaderEpoch }
   }
