@@ -108,7 +108,7 @@ export class OwnLoop {
       crashed: error => this.supervisor.crashed(runner, error),
     })
     const { hangs, obstacles, commits } = run.loop
-    this.health.watch({ membership: run.membership, records: run.records, hangs, obstacles, commits })
+    this.health.watch({ membership: run.membership, records: run.records, hangs, obstacles, commits: commits.queue })
     return run
   }
 }

@@ -25,7 +25,7 @@ function start(obstacleOf: () => Obstacle | null) {
     lastWorkAt: 0,
     longestSilence: { of: 'a handler', ms: 0 },
   }
-  const commits = { failure: undefined, lastRejection: undefined }
+  const commits = { oldestFailure: undefined, lastRejection: undefined }
   health.watch({ membership, records: { handledAt: 0 }, hangs: progress, obstacles: progress, commits })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }

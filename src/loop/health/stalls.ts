@@ -4,8 +4,7 @@ import { now } from '../../support/timing'
 import type { Coordinator } from '../group/coordinator'
 import { lateMs, type Membership } from '../group/membership'
 import type { Partition, Partitions } from '../group/partitions'
-import type { CommitRejection } from '../records/commits/commit-queue'
-import type { Commits } from '../records/commits/commits'
+import type { CommitQueue, CommitRejection } from '../records/commits/commit-queue'
 import type { Hangs } from '../records/handling/hangs'
 import type { Obstacle, Obstacles } from '../records/handling/obstacles'
 import type { RunState } from '../records/state'
@@ -21,7 +20,7 @@ const wholeConsumer = 'the consumer has been stalled'
 export interface Watched {
   readonly membership: Membership
   readonly records: Pick<RunState, 'handledAt'>
-  readonly commits: Pick<Commits, 'failure' | 'lastRejection'>
+  readonly commits: Pick<CommitQueue, 'oldestFailure' | 'lastRejection'>
   readonly obstacles: Pick<Obstacles, 'obstacleOf' | 'retryOf' | 'failureOf' | 'lastWorkAt'>
   readonly hangs: Pick<Hangs, 'longestSilence'>
 }
@@ -183,7 +182,7 @@ export class Stalls {
   }
 
   /** A commit that was rejected for good counts until one is accepted, or for a session timeout if none follows. */
-  private updateCommits({ commits: { failure, lastRejection }, membership }: Watched): void {
+  private updateCommits({ commits: { oldestFailure: failure, lastRejection }, membership }: Watched): void {
     if (lastRejection !== undefined) this.rejection = lastRejection
     const { rejection } = this
     const isRejected = rejection && (failure || now() - rejection.at <= membership.config.sessionTimeout)

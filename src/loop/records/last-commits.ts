@@ -15,6 +15,7 @@ export async function makeLastCommits(
   for (const state of states) seeks.releasing(state)
   commits.autoCommitIdlePartitions()
   for (const state of states) starts.releasing(state)
-  commits.sendQueued()
-  while (states.some(state => state.partition.phase !== 'gone' && commits.isPending(state))) await commits.nextOutcome()
+  commits.queue.send()
+  while (states.some(state => state.partition.phase !== 'gone' && commits.isPending(state)))
+    await commits.queue.changed.wait()
 }

@@ -143,6 +143,7 @@ export class CommitQueue {
     this.changed.notify()
   }
 
+  /** Sends the queued commits now, without waiting for the requests of other partitions. */
   send(): void {
     const commits: Pending[] = []
     for (const name of this.takeUnchecked()) {

@@ -27,12 +27,12 @@ test('a commit that keeps failing backs off, is reported since its first failure
   const retried = requests.at(-1)!
   void commit(fake, 1, 1)
   await requests.at(-1)!.respond({ error: kafkaError(16) })
-  expect(commits.failure).toMatchObject({ since, error: { type: 'UNKNOWN_MEMBER_ID' } })
+  expect(commits.queue.oldestFailure).toMatchObject({ since, error: { type: 'UNKNOWN_MEMBER_ID' } })
   await pass(backoffMs(1))
   await requests.at(-1)!.respond()
   expect(reporter.forget).not.toHaveBeenCalled()
   await retried.respond()
-  expect([commits.failure, reporter.forget.mock.calls]).toEqual([undefined, [['commit-failed']]])
+  expect([commits.queue.oldestFailure, reporter.forget.mock.calls]).toEqual([undefined, [['commit-failed']]])
 })
 
 test('a commit that backs off is sent at once after a round, and a partition unknown to the broker is looked up', async () => {

@@ -6,13 +6,13 @@ import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
 import { CommitLimits } from './commit-limits'
-import { type CommitFailure, CommitQueue, type CommitRejection, offsetOf } from './commit-queue'
+import { CommitQueue, offsetOf } from './commit-queue'
 import { type CommittedOffset, noOffset } from './committed-offset'
 
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
   readonly limits: CommitLimits
-  private readonly queue: CommitQueue
+  readonly queue: CommitQueue
   /** The partitions whose position has changed since their last commit was queued. An auto commit checks only these. */
   private readonly dirty = new Set<PartitionState>()
   /** Every partition whose position may differ from its committed offset. `uncommitted()` removes those that do not. */
@@ -37,14 +37,6 @@ export class Commits {
     if (this.dirty.has(state)) return
     this.dirty.add(state)
     this.maybeUncommitted.add(state)
-  }
-
-  get failure(): CommitFailure | undefined {
-    return this.queue.oldestFailure
-  }
-
-  get lastRejection(): CommitRejection | null | undefined {
-    return this.queue.lastRejection
   }
 
   isPending({ name }: PartitionState): boolean {
@@ -172,16 +164,6 @@ export class Commits {
    */
   waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted', then: () => void): void {
     this.queue.waits.add(name, until, then)
-  }
-
-  /** Sends the queued commits now, without waiting for a request in flight. */
-  sendQueued(): void {
-    this.queue.send()
-  }
-
-  /** Resolves at the next OffsetCommit response, or when a commit has finally failed. */
-  nextOutcome(): Promise<void> {
-    return this.queue.changed.wait()
   }
 
   /** Called after a rebalance. The coordinator accepts commits again, so failed ones are retried without back-off. */

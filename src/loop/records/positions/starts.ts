@@ -157,7 +157,7 @@ export class Starts {
       }
       this.started(state)
     }
-    if (hasQueued) commits.sendQueued()
+    if (hasQueued) commits.queue.send()
   }
 
   /**
