@@ -22,7 +22,6 @@ export const topicErrors = {
 } as const
 
 export const isolationLevels = { readUncommitted: 0, readCommitted: 1 } as const
-export const coordinatorTypes = { group: 0 } as const
 
 /** The names that Kafka allows for topics and instance ids. */
 export const legalName = /^(?!\.{1,2}$)[a-zA-Z0-9._-]{1,249}$/

@@ -1,5 +1,5 @@
 import { Cluster } from '../cluster/cluster'
-import { coordinatorTypes, errorCodes } from '../cluster/codes'
+import { errorCodes } from '../cluster/codes'
 import type { Request } from '../cluster/connection'
 import { typeOf } from '../cluster/failures'
 import type { Broker } from '../cluster/requests'
@@ -170,8 +170,7 @@ export class ClusterCalls {
   private async find({ groupId }: { groupId: string }): Promise<Pick<Broker, 'describeGroups'>> {
     if (this.supervisor.live?.membership.isAlive)
       return { describeGroups: request => this.coordinator.send(broker => broker.describeGroups(request)) }
-    const request = { groupId, coordinatorType: coordinatorTypes.group }
-    const { coordinator } = await this.ask(broker => broker.findGroupCoordinator(request))
+    const { coordinator } = await this.ask(broker => broker.findGroupCoordinator(groupId))
     return {
       describeGroups: request =>
         this.track(() => this.cluster.send(coordinator, broker => broker.describeGroups(request))),

@@ -115,11 +115,19 @@ export class Writer {
   }
 
   topicPartitions(list: readonly PartitionList[]): void {
+    this.byTopic(list, id => this.int32(id))
+  }
+
+  /** Writes an array of topics, each with its name and an array of the entries that `write` writes. */
+  byTopic<Entry>(
+    list: readonly { topic: string; partitions: readonly Entry[] }[],
+    write: (entry: Entry) => void,
+  ): void {
     this.int32(list.length)
     for (const { topic, partitions } of list) {
       this.string(topic)
       this.int32(partitions.length)
-      for (let i = 0; i < partitions.length; i++) this.int32(partitions[i]!)
+      for (let i = 0; i < partitions.length; i++) write(partitions[i]!)
     }
   }
 }

@@ -1,5 +1,4 @@
 import { type Cluster, keyOf } from '../../cluster/cluster'
-import { coordinatorTypes } from '../../cluster/codes'
 import type { Connection } from '../../cluster/connection'
 import {
   backoffMs,
@@ -291,8 +290,7 @@ export class CoordinatorConnections {
     return this.channels
   }
 
-  private readonly ask = (broker: Broker) =>
-    broker.findGroupCoordinator({ groupId: this.groupId, coordinatorType: coordinatorTypes.group })
+  private readonly ask = (broker: Broker) => broker.findGroupCoordinator(this.groupId)
 
   private connectTo(address: Address): void {
     if (this.isClosed) return

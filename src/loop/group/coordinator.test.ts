@@ -73,7 +73,7 @@ test('requests share one lookup and two connections, which create no topics and 
   const member = fakeGroup({ groupInstanceId: 'pod' })
   const { coordinator, broker, connections } = member
   await Promise.all([coordinator.heartbeat(), coordinator.syncGroup([])])
-  expect(broker.findGroupCoordinator.mock.calls).toEqual([[{ groupId: 'orders-service', coordinatorType: 0 }]])
+  expect(broker.findGroupCoordinator.mock.calls).toEqual([['orders-service']])
   expect(coordinator).toMatchObject({ address: 'kafka1:9092', mayHaveReloaded: false })
   expect(connections).toMatchObject(Array(2).fill({ instanceId: 'pod', allowAutoTopicCreation: false }))
   coordinator.close()

@@ -93,7 +93,7 @@ export function brokerOf(line: Line): Broker {
       offers(metadataApi) && newest(apiKeys.Metadata) >= 9
         ? send(metadataCall(topics, allowAutoTopicCreation))
         : encoded('Metadata', { topics, allowAutoTopicCreation }, { parse: response => response }),
-    findGroupCoordinator: request => encoded('GroupCoordinator', request),
+    findGroupCoordinator: groupId => encoded('GroupCoordinator', { groupId, coordinatorType: 0 }),
     joinGroup: request => encoded('JoinGroup', { ...request, groupInstanceId, protocolType: 'consumer' }),
     syncGroup: request => encoded('SyncGroup', { ...request, groupInstanceId }),
     heartbeat: request => encoded('Heartbeat', { ...request, groupInstanceId }),

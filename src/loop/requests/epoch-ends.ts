@@ -28,13 +28,9 @@ export const epochEndsCall = ({ topics }: Request): Call<EpochEndsResponse> => (
   api: epochEndsApi,
   body(writer) {
     writer.int32(consumerReplicaId)
-    writer.int32(topics.length)
-    for (const { topic, partitions } of topics) {
-      writer.string(topic)
-      writer.int32(partitions.length)
-      for (const { partition, epoch } of partitions)
-        for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
-    }
+    writer.byTopic(topics, ({ partition, epoch }) => {
+      for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
+    })
   },
   decode,
   parse,

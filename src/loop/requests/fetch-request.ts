@@ -20,19 +20,13 @@ export function writeFetch(writer: Writer, request: FetchRequest, version: numbe
     writer.int32(session?.id ?? 0)
     writer.int32(session?.epoch ?? -1)
   }
-  const topics = shuffled(request.topics)
-  writer.int32(topics.length)
-  for (const { topic, partitions } of topics) {
-    writer.string(topic)
-    writer.int32(partitions.length)
-    for (const { partition, currentLeaderEpoch = -1, fetchOffset, maxBytes } of partitions) {
-      writer.int32(partition)
-      if (version >= 9) writer.int32(currentLeaderEpoch)
-      writer.int64(BigInt(fetchOffset))
-      if (version >= 5) writer.int64(unknownLogStart)
-      writer.int32(maxBytes)
-    }
-  }
+  writer.byTopic(shuffled(request.topics), ({ partition, currentLeaderEpoch = -1, fetchOffset, maxBytes }) => {
+    writer.int32(partition)
+    if (version >= 9) writer.int32(currentLeaderEpoch)
+    writer.int64(BigInt(fetchOffset))
+    if (version >= 5) writer.int64(unknownLogStart)
+    writer.int32(maxBytes)
+  })
   if (version >= 7) writer.topicPartitions(session?.forgotten ?? [])
   if (version >= 11) writer.string(request.rackId)
 }

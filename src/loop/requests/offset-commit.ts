@@ -14,19 +14,14 @@ export function writeOffsetCommit(writer: Writer, request: MemberIdentity & Offs
     writer.string(request.memberId)
   }
   if (version >= 2 && version <= 4) writer.int64(brokersRetention)
-  writer.int32(request.topics.length)
-  for (const { topic, partitions } of request.topics) {
-    writer.string(topic)
-    writer.int32(partitions.length)
-    for (const { partition, offset, metadata = null } of partitions) {
-      if (metadata !== null && Buffer.byteLength(metadata) >= 2 ** 15)
-        throw new RangeError(`The metadata of a commit must have fewer than ${2 ** 15} bytes`)
-      writer.int32(Number(partition))
-      writer.int64(BigInt(String(offset)))
-      if (version === 1) writer.int64(BigInt(Date.now()))
-      writer.nullableString(metadata)
-    }
-  }
+  writer.byTopic(request.topics, ({ partition, offset, metadata = null }) => {
+    if (metadata !== null && Buffer.byteLength(metadata) >= 2 ** 15)
+      throw new RangeError(`The metadata of a commit must have fewer than ${2 ** 15} bytes`)
+    writer.int32(Number(partition))
+    writer.int64(BigInt(String(offset)))
+    if (version === 1) writer.int64(BigInt(Date.now()))
+    writer.nullableString(metadata)
+  })
 }
 
 export function readOffsetCommitResponse(bytes: Buffer | readonly Buffer[], version: number) {

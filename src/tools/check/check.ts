@@ -1,4 +1,4 @@
-import { coordinatorTypes, topicErrors } from '../../cluster/codes'
+import { topicErrors } from '../../cluster/codes'
 import { Coordinator } from '../../loop/group/coordinator'
 import { counted } from '../../report/wording'
 import { unguarded } from '../../support/background'
@@ -110,9 +110,8 @@ export class Check {
     const group = `group ${JSON.stringify(settings.groupId)}`
     if (!isGroupNamed) {
       // FindCoordinator reveals a missing permission for the group at once. A consumer would retry for 10 s first.
-      const request = { groupId: settings.groupId, coordinatorType: coordinatorTypes.group }
       await this.ask(
-        () => connection.coordinator.sendWithRetries(broker => broker.findGroupCoordinator(request)),
+        () => connection.coordinator.sendWithRetries(broker => broker.findGroupCoordinator(settings.groupId)),
         `cannot use the ${group} (if ACLs limit the names of groups, give one with --group)`,
       )
       return true

@@ -1,6 +1,5 @@
 /** Keeps `check` from blaming a feature for a slow network link, or for a broker that has stopped answering. */
 
-import { coordinatorTypes } from '../../cluster/codes'
 import { typeOf } from '../../cluster/failures'
 import type { Broker } from '../../cluster/requests'
 import type { Coordinator } from '../../loop/group/coordinator'
@@ -115,6 +114,5 @@ export class Latency {
     this.pings.push({ ms: now() - sentAt, endedAt: now(), isAnswered })
   }
 
-  private readonly request = (broker: Broker) =>
-    broker.findGroupCoordinator({ groupId: this.coordinator.groupId, coordinatorType: coordinatorTypes.group })
+  private readonly request = (broker: Broker) => broker.findGroupCoordinator(this.coordinator.groupId)
 }
