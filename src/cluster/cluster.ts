@@ -132,7 +132,7 @@ export class Cluster extends KnownTopics {
       const watched = (broker: Broker) => {
         sentOn = this.connections.get(key)
         // A broker that has taken long to accept the connection gets more time.
-        return whileOverdue(request(broker), { dueMs: limitMs + 2 * (now() - startedAt) }, giveUp)
+        return whileOverdue(request(broker), limitMs + 2 * (now() - startedAt), giveUp)
       }
       try {
         return await this.send(address, watched, 'isolated')

@@ -1,6 +1,7 @@
 import { sizeOf, subtract } from '../planner/partition-lists'
 import type { PartitionList } from '../protocol'
-import { now, timers } from '../support/timing'
+import { Alarm } from '../support/alarm'
+import { now } from '../support/timing'
 import type { LogLine } from './log-lines'
 import { counted, describePartitions } from './wording'
 
@@ -27,7 +28,7 @@ interface Watched extends Holder {
 /** On the leader, warns once of each member that does not give up what it has to. It may never join again. */
 export class WithheldWatch {
   private watched = new Map<string, Watched>()
-  private timer: NodeJS.Timeout | undefined
+  private readonly alarm = new Alarm(() => this.check())
 
   constructor(private readonly warn: (line: LogLine) => void) {}
 
@@ -39,7 +40,7 @@ export class WithheldWatch {
 
   /** While a round waits for any member, nobody knows whether the holders have given up their partitions. */
   pause(): void {
-    timers.clearTimeout(this.timer)
+    this.alarm.clear()
   }
 
   private continued(holder: Holder): Watched {
@@ -51,15 +52,13 @@ export class WithheldWatch {
 
   private check(): void {
     this.pause()
-    let nextMs = Number.POSITIVE_INFINITY
     for (const holder of this.watched.values()) {
       if (holder.isNamed) continue
-      const remainingMs = holder.since + maxWithheldMs - now()
-      holder.isNamed = remainingMs <= 0 || (holder.plans >= maxWithheldPlans && !holder.isRevoking)
+      const dueAt = holder.since + maxWithheldMs
+      holder.isNamed = now() >= dueAt || (holder.plans >= maxWithheldPlans && !holder.isRevoking)
       if (holder.isNamed) this.warn(withheldLine(holder))
-      else nextMs = Math.min(nextMs, remainingMs)
+      else this.alarm.ringBy(dueAt)
     }
-    if (Number.isFinite(nextMs)) this.timer = timers.setTimeout(() => this.check(), Math.ceil(nextMs)).unref()
   }
 }
 

@@ -68,10 +68,10 @@ test('a response that is read in the same iteration of the event loop is not ove
 })
 
 test('a wait leaves no timer behind, and one that never ends is reported again and again', async () => {
-  const quick = whileOverdue(after(10, 'done'), { dueMs: 100 }, note)
+  const quick = whileOverdue(after(10, 'done'), 100, note)
   await pass(10)
   expect([await quick, jest.getTimerCount()]).toEqual(['done', 0])
-  void whileOverdue(never(), { dueMs: 100 }, note)
+  void whileOverdue(never(), 100, note)
   await pass(350)
   expect(times).toHaveLength(3)
 })

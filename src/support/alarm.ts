@@ -75,14 +75,14 @@ export class OverdueWatch {
   }
 }
 
-/** Waits for `promise`. If it takes longer than `dueMs`, calls `onOverdue`, and again every `everyMs`. */
+/** Waits for `promise`. Until it has settled, calls `onOverdue` every `everyMs`. */
 export async function whileOverdue<Value>(
   promise: Promise<Value>,
-  { dueMs, everyMs = dueMs }: { dueMs: number; everyMs?: number },
+  everyMs: number,
   onOverdue: () => void,
 ): Promise<Value> {
   const watch = new OverdueWatch()
-  const awaited = watch.begin(dueMs, everyMs, onOverdue)
+  const awaited = watch.begin(everyMs, everyMs, onOverdue)
   try {
     return await promise
   } finally {

@@ -175,8 +175,7 @@ export class CoordinatorConnections {
     while (true) {
       const round: typeof this.round = (this.round = { ended: new Condition() })
       const repeat = () => this.inBackground(() => this.repeat(channels, round))
-      const watched: Request<Response> = broker =>
-        whileOverdue(request(broker), { dueMs: repeatAfterMs(broker) }, repeat)
+      const watched: Request<Response> = broker => whileOverdue(request(broker), repeatAfterMs(broker), repeat)
       try {
         return await this.sendOn(channels, 'join', watched, 'round')
       } catch (error) {

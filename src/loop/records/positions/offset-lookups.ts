@@ -152,7 +152,7 @@ export class OffsetLookups {
       if (needing.length === 0) return new Map<string, never>()
       const topics = byTopic(needing, ({ partition }) => ({ partition: partition.id, timestamp }))
       const response = cluster.send(leader, broker => broker.listOffsets({ isolationLevel, topics }))
-      return byName(await whileOverdue(response, { dueMs: lookupOverdueMs }, () => cluster.refresh(needing)))
+      return byName(await whileOverdue(response, lookupOverdueMs, () => cluster.refresh(needing)))
     }
     const startedAt = now()
     const [logStarts, logEnds, highWatermarks] = await Promise.all([

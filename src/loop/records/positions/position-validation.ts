@@ -180,7 +180,7 @@ export class PositionValidation {
     try {
       const limitMs = this.epochEndsMs + listOffsetsMs
       const response = cluster.sendOptional(leader, broker => broker.offsetForLeaderEpoch({ topics }), limitMs)
-      const results = byName(await whileOverdue(response, { dueMs: lookupOverdueMs }, () => cluster.refresh(asked)))
+      const results = byName(await whileOverdue(response, lookupOverdueMs, () => cluster.refresh(asked)))
       this.epochEndsMs = epochEndsMs.usual
       return results
     } catch (error) {
