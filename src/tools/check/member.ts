@@ -1,5 +1,4 @@
-import { connect, isIP, type Socket } from 'node:net'
-import { connect as connectTls } from 'node:tls'
+import type { Socket } from 'node:net'
 import type { Consumer, ISocketFactory } from 'kafkajs'
 import {
   type Assignor,
@@ -10,6 +9,7 @@ import {
   type RebalanceReport,
 } from '../../index'
 import { defaultTakeOverTimeoutMs } from '../../options/defaults'
+import { defaultSockets } from '../cluster/bounded-sockets'
 import { loadKafkajs } from '../cluster/connection'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'
@@ -62,16 +62,17 @@ export class CheckMember {
       onPartitionsLost: release,
     })
     const { Kafka } = loadKafkajs()
-    this.consumer = new Kafka({ ...client, socketFactory: this.tracking(client.socketFactory ?? openSocket) }).consumer(
-      {
-        groupId,
-        partitionAssigners: [this.assignor],
-        sessionTimeout: kafkajsDefaults.sessionTimeout + allowanceMs,
-        rebalanceTimeout: kafkajsDefaults.rebalanceTimeout + allowanceMs,
-        allowAutoTopicCreation: false,
-        retry: { restartOnFailure: async () => false },
-      },
-    )
+    this.consumer = new Kafka({
+      ...client,
+      socketFactory: this.tracking(client.socketFactory ?? defaultSockets),
+    }).consumer({
+      groupId,
+      partitionAssigners: [this.assignor],
+      sessionTimeout: kafkajsDefaults.sessionTimeout + allowanceMs,
+      rebalanceTimeout: kafkajsDefaults.rebalanceTimeout + allowanceMs,
+      allowAutoTopicCreation: false,
+      retry: { restartOnFailure: async () => false },
+    })
     this.consumer.on(this.consumer.events.CRASH, ({ payload }) => (this.failure ??= payload.error))
     this.subscribed = this.subscribe()
     this.subscribed.catch(error => (this.failure ??= error))
@@ -133,9 +134,3 @@ export class CheckMember {
     }
   }
 }
-
-/** Stands in for kafkajs' default `socketFactory`, which it does not export. */
-const openSocket: ISocketFactory = ({ host, port, ssl, onConnect }) =>
-  ssl
-    ? connectTls({ host, port, ...(isIP(host) === 0 && { servername: host }), ...ssl }, onConnect)
-    : connect({ host, port }, onConnect)
