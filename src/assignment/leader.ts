@@ -74,7 +74,7 @@ export class Leader {
    * topic", the leader plans with these older metadata, so that its partitions stay assigned. Null for a missing topic.
    */
   private knownTopics: GroupPlan['topics'] = new Map()
-  private readonly unitWarnings: UnitWarnings
+  readonly unitWarnings: UnitWarnings
   /** The members whose subscription was malformed in the previous plan, so that a lasting problem is logged once. */
   private unreadable = new Set<string>()
   /** The console consumers of the previous plan, so that each is logged once. */
@@ -194,11 +194,6 @@ export class Leader {
       if (remembersAll || instanceId)
         this.remembered.set(instanceId ?? memberId, { claims: { released: plan.assignment(memberId), generation } })
       else this.remembered.delete(memberId)
-  }
-
-  /** Called after each round, whichever member has led it. */
-  roundEnded(protocol: string): void {
-    this.unitWarnings.roundEnded(protocol)
   }
 
   /** Called when another member is the leader. Forgets this member's last plan, which is outdated from then on. */

@@ -70,7 +70,7 @@ interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSL
 /** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
 export function keepAssignment(
   group: Assignment,
-  { joined, synced, extension, previous, assigned, isCooperative, isKafkaJSLoop, afterLoss, callbackMs }: Outcome,
+  { joined, synced, extension, previous, assigned, ...ofLoop }: Outcome,
 ): Round {
   const { subscription, leader, cluster } = group
   const { memberId, leaderId, joinMs, claimed } = joined
@@ -81,18 +81,15 @@ export function keepAssignment(
   // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
   // `Rounds.plan`). So the member goes on claiming its previous assignment.
   if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)
-  leader.roundEnded(synced.protocol)
+  leader.unitWarnings.roundEnded(synced.protocol)
   if (leaderId !== memberId) leader.follow()
   return {
     ...synced,
+    ...ofLoop,
     memberId,
     leaderId,
-    isCooperative,
-    isKafkaJSLoop,
     durationMs: now() - joined.startedAt,
     joinMs,
-    callbackMs,
-    afterLoss,
     before: previous?.assigned ?? [],
     assigned,
     gains,

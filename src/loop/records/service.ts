@@ -1,23 +1,14 @@
-import type { FetchedPartition, FetchSettings, MemberIdentity, Offsets } from '../../cluster/requests'
+import type { FetchedPartition, MemberIdentity, Offsets } from '../../cluster/requests'
 import type { Batch } from '../../kafkajs/batch'
+import type { Settings } from '../../kafkajs/settings'
 import type { Partition } from '../group/partitions'
 
 /** The options and handlers of the application ("the service"). `src/loop/run/service.ts` reads them from kafkajs. */
-export interface Service {
-  readonly topics: readonly string[]
-  readonly fetch: FetchSettings
-  readonly maxBytesPerPartition: number
-  /** How many handlers may run at once: kafkajs' option `partitionsConsumedConcurrently`. */
-  readonly concurrency: number
-  readonly autoCommit: boolean
-  readonly autoCommitInterval: number | null
-  readonly autoCommitThreshold: number | null
-  readonly eachBatchAutoResolve: boolean
+export interface Service extends Readonly<Settings['loop']> {
   /** If the service passes both `eachMessage` and `eachBatch`, only `eachMessage` is called, as in kafkajs. */
   readonly eachMessage: ((payload: object) => unknown) | undefined
   readonly eachBatch: ((payload: object) => unknown) | undefined
   readonly events: RecordEvents
-  fromBeginning(topic: string): boolean
   isPaused(partition: Pick<Partition, 'topic' | 'id'>): boolean
   /** Pauses the partition, and returns a function that resumes it. */
   pause(partition: Partition): () => void
