@@ -8,7 +8,7 @@ import { expect, test } from '@jest/globals'
 import { plan } from '../src/planner'
 import { group, nextRequest } from '../src/planner/testing/notation'
 import type { PartitionList, Strategy } from '../src/planner/types'
-import { planFromJson } from '../src/tools/plan/plan-request'
+import { planFromJson } from '../src/tools/testing/plan-from-json'
 
 const page = readFileSync(join(__dirname, '../docs/assignment.md'), 'utf8')
 

@@ -1,6 +1,6 @@
 /** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds take a turn as the leader. */
 import { describe, expect, test } from '@jest/globals'
-import { planFromJson } from '../../src/tools/plan/plan-request'
+import { planFromJson } from '../../src/tools/testing/plan-from-json'
 import type { GroupDriver } from '../../test/support/driver'
 import { groupFlags, runCommand } from '../../test/support/inspect'
 import { javaMember } from '../../test/support/java-member'

@@ -2,8 +2,8 @@
 
 import { expect, test } from '@jest/globals'
 import releasedUrls from '../../../lab/model/released-urls.json'
-import { planFromJson } from '../../../src/tools/plan/plan-request'
 import { podId } from '../../../src/tools/scenario/scenario'
+import { planFromJson } from '../../../src/tools/testing/plan-from-json'
 import { board, figuresOn, open, ownersOn, page, screenshot } from './browser'
 import { button, click, field, fill, note, press, steps } from './controls'
 

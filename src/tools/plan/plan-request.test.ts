@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { encodeStickyUserData, encodeSubscription } from '../../protocol'
-import { maxReasons, planFromJson } from './plan-request'
+import { planFromJson } from '../testing/plan-from-json'
+import { maxReasons } from './plan-request'
 
 const plan = (strategy: string, t: unknown, ...members: object[]) => planFromJson({ strategy, topics: { t }, members })
 const topics = ['t']

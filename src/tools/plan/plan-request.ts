@@ -4,22 +4,14 @@ import type { PartitionList } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
 import { fieldError } from '../fields'
 import { fewestMoves, planAny } from '../strategies'
-import { parseRequest } from './parse-request'
-import { type DryRunRequest, readRequest } from './read-request'
+import type { DryRunRequest } from './read-request'
 
 /** Ten million lines of reasons would not fit into one string. */
 export const maxReasons = 1_000_000
 
 export type PlanAnswer = ReturnType<typeof responseTo>
 
-/**
- * Answers a request of the `plan` command, given as an object or as JSON text. docs/cli.md describes the request and
- * the response.
- */
-export const planFromJson = (request: unknown): PlanAnswer =>
-  responseTo(readRequest(typeof request === 'string' ? parseRequest(Buffer.from(request)) : request))
-
-/** @param leftBy see `Plan.reasons` */
+/** Answers a request of the `plan` command, as docs/cli.md describes. For `leftBy`, see `Plan.reasons`. */
 export function responseTo(request: DryRunRequest, leftBy?: (partition: string) => string | undefined) {
   const start = performance.now()
   const plan = planAny(request)
