@@ -1,6 +1,6 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { expect, test } from '@jest/globals'
-import { topicErrors } from '../cluster/codes'
+import { errorCodes } from '../cluster/codes'
 import { KnownTopics } from '../cluster/known-topics'
 import { fakeGroup, groupMember, t } from '../loop/group/testing/fake-group'
 import { pass, useFakeTimers } from '../loop/group/testing/fake-timers'
@@ -54,9 +54,9 @@ test('a leader plans with the last metadata of a topic without a leader, and war
     return decodeAssignment(assignments[0]!.memberAssignment).partitions
   }
   await assigned()
-  failed.set('orders', topicErrors.leaderNotAvailable)
+  failed.set('orders', errorCodes.LEADER_NOT_AVAILABLE)
   expect([await assigned(), lines]).toEqual([orders(0, 1, 2, 3), []])
-  failed.set('orders', topicErrors.unknown)
+  failed.set('orders', errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
   expect([await assigned(), await assigned()]).toEqual([[], []])
   expect(lines).toMatchObject([
     { fields: { event: 'topics-missing', topics: expect.stringMatching(/^orders \(.+\)$/) } },

@@ -1,6 +1,6 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import type { AddedPartitions } from '../cluster/added-partitions'
-import { topicErrors } from '../cluster/codes'
+import { errorCodes } from '../cluster/codes'
 import { kindOf } from '../cluster/failures'
 import type { GroupMember, MemberAssignment } from '../cluster/requests'
 import type { AssignorOptions } from '../options'
@@ -32,10 +32,10 @@ const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
 export const maxAbsenceMs = 3_600_000
 
 const topicProblems: Readonly<Record<number, string>> = {
-  [topicErrors.unknown]: 'does not exist',
-  [topicErrors.invalid]: 'invalid name',
-  [topicErrors.unauthorized]: 'not authorized',
-  [topicErrors.leaderNotAvailable]: 'being created',
+  [errorCodes.UNKNOWN_TOPIC_OR_PARTITION]: 'does not exist',
+  [errorCodes.INVALID_TOPIC_EXCEPTION]: 'invalid name',
+  [errorCodes.TOPIC_AUTHORIZATION_FAILED]: 'not authorized',
+  [errorCodes.LEADER_NOT_AVAILABLE]: 'being created',
 }
 
 export interface GroupPlan {
@@ -272,7 +272,8 @@ export class Leader {
   private async readTopics(names: ReadonlySet<string>): Promise<GroupPlan['topics']> {
     const { found, failed } = await this.topics.read(names)
     const before = this.knownTopics
-    const olderOf = (topic: string) => (failed.get(topic) === topicErrors.unknown ? null : before.get(topic))
+    const olderOf = (topic: string) =>
+      failed.get(topic) === errorCodes.UNKNOWN_TOPIC_OR_PARTITION ? null : before.get(topic)
     this.knownTopics = new Map([...names].map(topic => [topic, found.get(topic) ?? olderOf(topic) ?? null]))
     const newlyMissing = [...failed]
       .filter(([topic]) => !this.knownTopics.get(topic) && before.get(topic) !== null)

@@ -1,4 +1,4 @@
-import { legalName, topicErrors } from '../cluster/codes'
+import { errorCodes, legalName } from '../cluster/codes'
 import type { Broker, MetadataResponse, PartitionMetadata } from '../cluster/requests'
 import { now } from '../support/timing'
 
@@ -42,15 +42,16 @@ export class Topics {
     const legal: string[] = []
     for (const topic of new Set(topics))
       if (legalName.test(topic)) legal.push(topic)
-      else failed.set(topic, topicErrors.invalid)
+      else failed.set(topic, errorCodes.INVALID_TOPIC_EXCEPTION)
     // Without a legal topic name nothing is sent, as a Metadata request with an empty list would return all topics.
     if (legal.length === 0) return { found, failed }
     const response = await this.source.metadata(legal)
     this.updateRacks(response)
     for (const { topic, topicErrorCode, partitionMetadata } of response.topicMetadata)
       if (partitionMetadata.length > 0) found.set(topic, this.racksOf(partitionMetadata))
-      else failed.set(topic, topicErrorCode || topicErrors.leaderNotAvailable)
-    for (const topic of legal) if (!found.has(topic) && !failed.has(topic)) failed.set(topic, topicErrors.unknown)
+      else failed.set(topic, topicErrorCode || errorCodes.LEADER_NOT_AVAILABLE)
+    for (const topic of legal)
+      if (!found.has(topic) && !failed.has(topic)) failed.set(topic, errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
     return { found, failed, response }
   }
 

@@ -13,13 +13,8 @@ export const errorCodes = {
   UNKNOWN_LEADER_EPOCH: 75,
 } as const
 
-/** The error codes of a topic in a Metadata response. */
-export const topicErrors = {
-  unknown: errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
-  leaderNotAvailable: errorCodes.LEADER_NOT_AVAILABLE,
-  invalid: errorCodes.INVALID_TOPIC_EXCEPTION,
-  unauthorized: errorCodes.TOPIC_AUTHORIZATION_FAILED,
-} as const
+/** The special timestamps with which ListOffsets asks for the start and the end of a log. */
+export const [earliest, latest] = [-2, -1]
 
 export const isolationLevels = { readUncommitted: 0, readCommitted: 1 } as const
 

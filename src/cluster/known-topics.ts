@@ -1,5 +1,5 @@
 import { AddedPartitions } from './added-partitions'
-import { topicErrors } from './codes'
+import { errorCodes } from './codes'
 import type { MetadataResponse, PartitionMetadata } from './requests'
 
 /** What is kept of a partition's metadata. */
@@ -28,7 +28,7 @@ export class KnownTopics {
     for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {
       // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so
       // that the next Fetch is still sent and fails with the authorization error, which the user then sees.
-      if (topicErrorCode === topicErrors.unauthorized) continue
+      if (topicErrorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) continue
       this.topics.set(topic, leadershipsOf(partitionMetadata))
       this.added.noteSize(topic, partitionMetadata.length, mayBeOld)
     }

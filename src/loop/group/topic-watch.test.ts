@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import { type TopicRacks, withoutRacks } from '../../assignment/topics'
-import { topicErrors } from '../../cluster/codes'
+import { errorCodes } from '../../cluster/codes'
 import type { Group } from './group'
 import { Partitions } from './partitions'
 import { after, pass, useFakeTimers } from './testing/fake-timers'
@@ -16,7 +16,10 @@ function start(counts: Record<string, number>) {
   const read = jest.fn(async (topics: Iterable<string>) => {
     await after(10)
     const missing = [...topics].filter(topic => !found.has(topic))
-    return { found: new Map(found), failed: new Map<string, number>(missing.map(each => [each, topicErrors.unknown])) }
+    return {
+      found: new Map(found),
+      failed: new Map<string, number>(missing.map(each => [each, errorCodes.UNKNOWN_TOPIC_OR_PARTITION])),
+    }
   })
   const cached = new Map(found)
   const cluster = { maxAgeMs, partitions: (topic: string) => cached.get(topic) ?? [] }
@@ -107,7 +110,7 @@ test.each([
 
 test('a topic that is unavailable for another reason does not count as deleted, nor does a failed check', async () => {
   const { watch, read, reasons, partitions, cached } = start({ t: 1 })
-  read.mockResolvedValue({ found: new Map(), failed: new Map([['t', topicErrors.leaderNotAvailable]]) })
+  read.mockResolvedValue({ found: new Map(), failed: new Map([['t', errorCodes.LEADER_NOT_AVAILABLE]]) })
   partitions.activate(partitions.assign([{ topic: 't', partitions: [0] }], 1)[0]!)
   await watch.checkForDeleted()
   cached.clear()

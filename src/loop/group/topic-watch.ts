@@ -1,5 +1,5 @@
 import { type TopicRacks, type TopicStates, withoutRacks } from '../../assignment/topics'
-import { topicErrors } from '../../cluster/codes'
+import { errorCodes } from '../../cluster/codes'
 import { now, timers } from '../../support/timing'
 import type { Group } from './group'
 import { checkAssignment } from './static-restart'
@@ -109,7 +109,7 @@ export class TopicWatch {
     // deleted only if the coordinator also reports it as unknown.
     const states = await topics.read(missing).catch(() => undefined)
     this.isCheckingDeleted = false
-    const deleted = [...missing].find(topic => states?.failed.get(topic) === topicErrors.unknown)
+    const deleted = [...missing].find(topic => states?.failed.get(topic) === errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
     if (deleted !== undefined) this.onChange(`topic ${deleted} was deleted`)
   }
 
@@ -131,7 +131,8 @@ const baselineOf = (topics: readonly string[], { found }: TopicStates): Baseline
 function firstChange(planned: Baseline, { found, failed }: TopicStates): string | undefined {
   for (const [topic, before] of planned) {
     const current = found.get(topic)
-    if (!current && before && failed.get(topic) === topicErrors.unknown) return `topic ${topic} was deleted`
+    if (!current && before && failed.get(topic) === errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
+      return `topic ${topic} was deleted`
     if (current && !before) return `topic ${topic} has appeared`
     if (!current || !before) continue
     if (current.length !== before.length)

@@ -1,4 +1,4 @@
-import { topicErrors } from '../../cluster/codes'
+import { errorCodes } from '../../cluster/codes'
 import { Coordinator } from '../../loop/group/coordinator'
 import { counted } from '../../report/wording'
 import { unguarded } from '../../support/background'
@@ -94,7 +94,7 @@ export class Check {
     const { cluster } = this.connection
     const metadata = await this.ask(() => cluster.sendToAny(broker => broker.metadata([topic])))
     const { topicErrorCode, partitionMetadata = [] } = metadata.topicMetadata[0] ?? {}
-    if (topicErrorCode === topicErrors.unauthorized)
+    if (topicErrorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED)
       throw new CommandError('STICKY_ERR_NO_PERMISSION', `no permission to DESCRIBE topic "${topic}"`)
     if (partitionMetadata.length === 0) throw new UsageError(`--topic: the cluster has no topic "${topic}"`)
     cluster.update(metadata)

@@ -1,7 +1,8 @@
+import { latest } from '../../cluster/codes'
 import { typeOf } from '../../cluster/failures'
 import type { Broker } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
-import { isolationLevel, latest, resultsOf } from './truncation'
+import { isolationLevel, resultsOf } from './truncation'
 
 /**
  * Whether the user has the Read permission on the topic. The check's members are paused and need only Describe, so this

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { errorCodes } from '../../cluster/codes'
+import { earliest, errorCodes } from '../../cluster/codes'
 import type { Request } from '../../cluster/connection'
 import type { Broker } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
-import { earliest, findEpochEnd } from './truncation'
+import { findEpochEnd } from './truncation'
 
 /** The finding for a partition with ten records in `lastEpoch`, whose broker says that this epoch ends at `offset`. */
 function findingFor(lastEpoch: number, offset: number, errorCode: number = errorCodes.NONE) {

@@ -1,13 +1,11 @@
 import { errorOf } from '../../cluster/by-topic'
-import { isolationLevels } from '../../cluster/codes'
+import { earliest, isolationLevels, latest } from '../../cluster/codes'
 import { isTransient } from '../../cluster/failures'
 import type { Address, Broker, PartitionResults } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
 import { CommandError } from '../command'
 import { conclusive, type Finding, fails, failsWith, untested, works } from './findings'
 
-/** The special timestamps with which ListOffsets asks for the start and the end of a log. */
-export const [earliest, latest] = [-2, -1]
 export const isolationLevel = isolationLevels.readUncommitted
 
 /**

@@ -1,7 +1,7 @@
 import { Topics } from '../../assignment/topics'
 import { statedWeights } from '../../assignment/weights'
 import { nameOf } from '../../cluster/by-topic'
-import { topicErrors } from '../../cluster/codes'
+import { errorCodes } from '../../cluster/codes'
 import { backoffMs } from '../../cluster/failures'
 import type { GroupDescription, MetadataResponse } from '../../cluster/requests'
 import type { TopicSpec } from '../../planner/types'
@@ -104,7 +104,7 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
   const hasRacks = members.some(({ subscription }) => subscription.rackId)
   const lags = new Map<string, (number | null)[]>()
   const topics = names.map((topic): { topic: string; count: number; racks?: TopicSpec | false } => {
-    if (failed.get(topic) === topicErrors.unauthorized) {
+    if (failed.get(topic) === errorCodes.TOPIC_AUTHORIZATION_FAILED) {
       notes.push(`topic ${topic}: TOPIC_AUTHORIZATION_FAILED; its partition count is taken from the assignments`)
       const lists = assigned.filter(each => each.topic === topic)
       const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)

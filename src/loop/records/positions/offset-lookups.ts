@@ -1,5 +1,5 @@
 import { byName, byTopic } from '../../../cluster/by-topic'
-import { isolationLevels } from '../../../cluster/codes'
+import { earliest, isolationLevels, latest } from '../../../cluster/codes'
 import { isUnstable } from '../../../cluster/failures'
 import type { Address } from '../../../cluster/requests'
 import { whileOverdue } from '../../../support/alarm'
@@ -17,10 +17,6 @@ import type { OwnTransactions } from './own-transactions'
 import type { PositionValidation } from './position-validation'
 import type { Rewinds } from './rewinds'
 import type { Starts } from './starts'
-
-/** The special timestamps with which a ListOffsets request gets the start offset and the end offset of a log. */
-const earliest = -2
-const latest = -1
 
 /**
  * Why the committed offset is read. Only a `start` waits for pending transactions.
