@@ -48,7 +48,7 @@ export class ResponseFrames {
 
   /**
    * With this option of `net.connect()`, Node allocates nothing for a response, and reads it in fewer calls. That saves a
-   * tenth of the CPU time in the benchmark's row `json`.
+   * tenth of the CPU time in the benchmark's row `large`.
    */
   readonly onread: OnReadOpts = {
     buffer: scratch,
