@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { createRequire } from 'node:module'
-import { Socket } from 'node:net'
+import net, { type NetConnectOpts, Socket } from 'node:net'
 
 // An example with packages of its own has another copy of kafkajs.
 // The thread of a loader such as tsx also runs this file, and has no arguments.
@@ -36,6 +36,16 @@ function holdResponses(api: keyof typeof apiKeys, { text = /(?:)/, forever = fal
     void signal().then(() => forever || Reflect.apply(emit, this, args))
     return true
   }
+  // A socket with `onread` would emit no data, so it is made without, and its callback gets them from the event.
+  const { connect } = net
+  net.connect = ((...args: [NetConnectOpts, () => void]) => {
+    if (!args[0]?.onread) return connect(...args)
+    const { onread, ...options } = args[0]
+    return connect(options, args[1]).on('data', data => {
+      const buffer = onread.buffer as Buffer
+      onread.callback(data.copy(buffer), buffer)
+    })
+  }) as typeof connect
 }
 
 const moments = {

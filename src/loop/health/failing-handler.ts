@@ -13,6 +13,8 @@ import type { Obstacles } from '../records/handling/obstacles'
 export class FailingHandler {
   /** When the stall began, by `now()`; null if there is none. */
   since: number | null = null
+  /** The partitions that have records to handle. */
+  waiting: readonly Partition[] = []
   /** The latest error. It is kept here, because a restart forgets the error. */
   lastFailure: { readonly at: number; readonly error?: unknown } = { at: 0 }
   /** The highest `lastWorkAt` so far. That value falls when a call throws after its progress, and at a restart. */
@@ -33,7 +35,8 @@ export class FailingHandler {
       else if (failure && failure.at > this.workedAt) this.failed.add(partition.name)
     }
     // With nothing left to retry, as after a pause, the progress that ends the stall might never come.
-    if (!held.some(partition => obstacles.retryOf(partition))) this.failed.clear()
+    this.waiting = held.filter(partition => obstacles.retryOf(partition))
+    if (this.waiting.length === 0) this.failed.clear()
     if (this.failed.size === 0) this.since = null
     else if (this.failed.size >= 2) this.since ??= now()
   }

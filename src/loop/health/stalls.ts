@@ -73,15 +73,22 @@ export class Stalls {
       .sort(byLength)
   }
 
-  /** Adds the stall of a `FailingHandler`. The longest stall describes it, if that has an error or is about as long. */
+  /**
+   * Adds the stall of a `FailingHandler`. The longest stall describes it, if that has an error or is about as long. But
+   * a partition that has merely been retried first does not stand for the others.
+   */
   private withFailingHandler(longestFirst: Stall[]): Stall[] {
-    const { since, lastFailure } = this.handler
+    const { since, lastFailure, waiting } = this.handler
     if (since === null) return longestFirst
     const ms = now() - since
+    const ofHandler = { subject: wholeConsumer, reason: 'its handler fails', error: lastFailure.error, ms }
     const [longest, ...others] = longestFirst
+    const isFailing = ({ name }: Partition) => this.failing.has(name)
+    if (longest?.partition && isFailing(longest.partition) && !waiting.every(isFailing))
+      return [{ ...ofHandler, ms: Math.max(ms, longest.ms) }, ...others]
     if (longest && longest.ms >= minStallMs && (longest.error !== undefined || longest.ms >= ms - minStallMs))
       return [{ ...longest, ms: Math.max(ms, longest.ms) }, ...others]
-    return [{ subject: wholeConsumer, reason: 'its handler fails', error: lastFailure.error, ms }, ...longestFirst]
+    return [ofHandler, ...longestFirst]
   }
 
   private get all(): Stall[] {
