@@ -19,7 +19,7 @@ export function deployLines({ pods, partitions, maxSurge, maxUnavailable, strate
         : (['?', '?', `${way}: there is no model of its strategy`] as const),
     ),
   ]
-  const width = 2 + Math.max(...rows.flatMap(([moves, pauses]) => [moves.length, pauses.length]))
+  const width = 2 + rows.reduce((most, [moves, pauses]) => Math.max(most, moves.length, pauses.length), 0)
   const size = `${counted(pods, 'pod')} with ${counted(partitions, 'partition')}`
   return [
     `A rolling deploy of ${size}, with maxSurge ${maxSurge} and maxUnavailable ${maxUnavailable}:`,

@@ -45,7 +45,7 @@ export function predictDeploy(
   function play(way: Way) {
     // A pod that hands over stays until its successor has joined.
     const totals = (way.handsOver ? [steps] : [steps, withQuickStarts(steps)]).map(each => totalOf(way, service, each))
-    const range = (counts: number[]) => ({ min: Math.min(...counts), max: Math.max(...counts) })
+    const range = ([a, b = a]: number[]) => ({ min: Math.min(a!, b!), max: Math.max(a!, b!) })
     return { moved: range(totals.map(({ moved }) => moved)), stopped: range(totals.map(({ stopped }) => stopped)) }
   }
   function playOwn() {
