@@ -21,6 +21,11 @@ jobs:
             run: npm run simulate -- --all --seed "$SEED" --runs 20000
           - name: random services
             run: npm run simulate -- --differential --seed "$SEED" --runs 6000
+          - name: random services against the last release
+            run: |
+              git worktree add --detach ../release "$(git describe --tags --abbrev=0 --match 'v*' || echo 762b9163)"
+              npm --prefix ../release run build
+              npm run simulate -- --against ../release --seed "$SEED" --minutes 60
           - name: random orders of calls
             run: npm run simulate -- --calls --seed "$SEED" --runs 2000
           - name: scripts with other seeds
@@ -45,6 +50,8 @@ jobs:
       KAFKA_IMAGE: apache/kafka:4.3.1
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # for the last release
       - uses: actions/setup-node@v7
         with:
           node-version: 24

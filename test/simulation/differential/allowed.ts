@@ -1,6 +1,6 @@
 // The ways in which the package may differ from stock kafkajs. Any other difference fails a differential test.
-import type { PartitionSpec, Spec } from './generate'
-import { sum } from './helpers'
+import type { Cause } from './services/causes'
+import { has, readsFromBeginning, type Spec } from './services/choices'
 
 /** The deliberate differences. A script names one as its `difference`, and its `expect` is then the ceiling. */
 export const deliberate = {
@@ -41,7 +41,8 @@ export interface Allowance<Difference extends Measured<object>> {
  * `unread` is the same, but without a committed offset it counts from where a new group would have started.
  */
 export interface OtherCommit extends Measured<{ offset: number; toEnd: number; unread: number; moved: number }> {
-  partition: PartitionSpec
+  /** The first offset of its log, and what the group had committed before the run. */
+  partition: { start: number; committed: number }
 }
 
 export const otherCommits: Allowance<OtherCommit>[] = [
@@ -49,7 +50,7 @@ export const otherCommits: Allowance<OtherCommit>[] = [
     name: 'no skipped records',
     reason: 'the package commits the end of the log where it has started there, or has found no record before it',
     when: ({ spec, stock, partition }) =>
-      stock.offset < 0 && spec.run.autoCommit && (!spec.consumer.fromBeginning || partition.committed >= 0),
+      stock.offset < 0 && spec.commits === 'auto' && (!readsFromBeginning(spec) || partition.committed >= 0),
     ceiling: () => ({ toEnd: 0 }),
   },
   {
@@ -68,44 +69,68 @@ export const otherCommits: Allowance<OtherCommit>[] = [
   {
     name: 'prefetch',
     reason: "a position that has passed no record is committed only if another partition's handler commits afterwards",
-    when: ({ spec, stock }) => stock.unread === 0 && (spec.commits === 'uncommitted' || spec.run.autoCommit),
+    when: ({ spec, stock }) => stock.unread === 0 && (spec.commits === 'uncommitted' || spec.commits === 'auto'),
     // With autoCommit that holds only for stock. The package commits such a position at once.
-    ceiling: ({ spec }) => (spec.run.autoCommit ? { toEnd: 0 } : { unread: 0 }),
+    ceiling: ({ spec }) => (spec.commits === 'auto' ? { toEnd: 0 } : { unread: 0 }),
   },
 ]
 
-export const otherBatchCounts: Allowance<Measured<{ batches: number; handlerMs: number }>>[] = [
+export const otherBatchCounts: Allowance<Measured<{ batches: number; handlerMs: number; produced: number }>>[] = [
   {
     name: 'prefetch',
     reason: 'a Fetch that is sent earlier may return each produced batch by itself',
     when: () => true,
-    ceiling: ({ spec, stock }) => ({ batches: stock.batches + producedBatches(spec) }),
+    ceiling: ({ stock }) => ({ batches: stock.batches + stock.produced }),
   },
   {
     name: 'turns',
     reason: 'each turn of 100 ms has its own batch events',
-    when: ({ spec }) => spec.handler === 'message',
-    ceiling: ({ spec, stock, ours }) => ({ batches: stock.batches + producedBatches(spec) + ours.handlerMs / 100 }),
+    when: ({ spec }) => spec.handler === 'eachMessage',
+    ceiling: ({ stock, ours }) => ({ batches: stock.batches + stock.produced + ours.handlerMs / 100 }),
   },
 ]
-
-const producedBatches = ({ partitions }: Spec) => sum(partitions.map(p => p.backlog.length + p.traffic.length))
 
 /** `events` counts the REBALANCING and GROUP_JOIN events of one service, and `rounds` the group's rounds. */
 export const otherRebalanceEvents: Allowance<Measured<{ events: number; rounds: number }>>[] = [
   {
     name: 'rebalance',
     reason: 'adding a member takes a second round',
-    when: ({ spec }) => spec.second,
+    when: ({ spec }) => has(spec, 'join', 'deploy'),
     ceiling: ({ stock }) => ({ events: stock.events + 2 }),
   },
   {
     name: 'rebalance',
     reason: 'moving partitions do not wait for a slow handler of another, so each may have a round of its own',
-    when: ({ spec }) => spec.second && spec.assigner === 'cooperative',
+    when: ({ spec }) => has(spec, 'join', 'deploy') && spec.assigner === 'cooperative',
     ceiling: ({ spec, stock, ours }) => ({
       events: stock.events + 2 * (ours.rounds - stock.rounds),
-      rounds: stock.rounds + Math.floor(spec.partitions.length / 2),
+      rounds: stock.rounds + Math.floor((spec.partitions * spec.topics) / 2),
     }),
+  },
+]
+
+/** The services whose figures are admitted to be worse than with stock kafkajs. */
+export const worseThanStock: Cause[] = [
+  { name: 'a seek drops prefetched records', figures: ['fetchedKb'], needs: { seeksBack: 'any' } },
+  { name: "a handler's error drops prefetched records", figures: ['fetchedKb'], needs: { fails: 'any' } },
+  {
+    name: 'uncommitted records repeat for a listener',
+    figures: ['repeated'],
+    needs: { listens: 'any', commits: 'any' },
+  },
+  { name: 'a hand-over makes both pods wait', figures: ['startMs', 'stopMs'], needs: { handsOver: 'any' } },
+  {
+    name: "a stop waits for a batch that stock's rebalance would have ended",
+    figures: ['stopMs'],
+    needs: { handler: 'any', event: ['deploy'] },
+  },
+]
+
+/** Those that are worse off than with the last release, on purpose. A release empties this list. */
+export const worseThanRelease: Cause[] = [
+  {
+    name: 'without commits, a move repeats an added partition',
+    figures: ['repeated'],
+    needs: { commits: ['never', 'store'], event: ['grow'] },
   },
 ]

@@ -3,12 +3,12 @@ import type { Modules, Outputs } from '../driver/simulation'
 import type { DifferentialTask, Result } from '../runner/tasks'
 import { randomCalls } from './calls'
 import { randomStart } from './careless-starts'
-import { compare } from './compare'
-import { generate } from './generate'
 import { outcome, sum } from './helpers'
-import { runPhases } from './phases'
 import { type Finding, judge, type Script, type Scripts, show, withoutStock } from './script'
 import { scripts } from './scripts/index'
+import { specOf } from './services/choices'
+import { compare, drawWatched, isExact, judgeAlone } from './services/compare'
+import { type Played, play as playService, setupOf } from './services/play'
 import { Testbed } from './testbed'
 import { randomLoop } from './transactional-loops'
 
@@ -19,11 +19,13 @@ import { randomLoop } from './transactional-loops'
 const callsOf = (seed: number): Scripts[string] =>
   seed % 2 === 0 ? randomStart(seed) : withoutStock(randomCalls(seed))
 
-/** Every fifth random service is a transactional loop. The others come from `generate()`, and have no `play`. */
-function scriptOf({ seed, script, calls }: DifferentialTask): { name: string; play?: Scripts[string] } {
+/** Every fifth random service is a transactional loop. The others come from `draw()`, and have no `play`. */
+function scriptOf({ seed, script, calls, service }: DifferentialTask): { name: string; play?: Scripts[string] } {
   if (script) return { name: script, play: scripts[script]! }
   if (calls) return { name: 'the order of calls', play: callsOf(seed) }
-  return seed % 5 === 0 ? { name: 'the transactional loop', play: randomLoop(seed) } : { name: 'the service' }
+  return seed % 5 === 0 && !service
+    ? { name: 'the transactional loop', play: randomLoop(seed) }
+    : { name: 'the service' }
 }
 
 interface Options extends Outputs {
@@ -72,11 +74,13 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
         for (const finding of findings) finding.allowedAs = 'stock depends on a microtask'
     }
   } else {
-    const spec = generate(seed)
-    trace?.(JSON.stringify(spec))
-    const stock = await run('stock', testbed => runPhases(testbed(spec.cluster), structuredClone(spec)))
-    const setup = { ...spec.cluster, assigner: spec.assigner }
-    const ours = await run('the package', testbed => runPhases(testbed(setup), structuredClone(spec)))
+    const drawn = task.service ?? drawWatched(seed)
+    const spec = specOf(drawn)
+    trace?.(JSON.stringify(drawn))
+    const watched: Script<Played> = testbed => playService(testbed(setupOf(spec)), spec, seed, true)
+    const stock = isExact(spec) && (await run('stock', watched))
+    const ours = await run('the package', watched)
+    if (ours) findings.push(...judgeAlone(ours))
     if (stock && ours) findings.push(...compare({ spec, stock, ours }))
   }
   return {

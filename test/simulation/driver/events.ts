@@ -27,7 +27,7 @@ export interface Payloads extends ConsumerPayloads {
   eachMessage: kafkajs.EachMessagePayload
   eachBatch: kafkajs.EachBatchPayload
   /** The handler has come to a record. `content` describes the record's fields. */
-  record: kafkajs.TopicPartition & { offset: number; action: string; content: string }
+  record: kafkajs.TopicPartition & { offset: number; content: string }
   throw: kafkajs.TopicPartition
   pause: kafkajs.TopicPartition
   resume: kafkajs.TopicPartition

@@ -1,7 +1,9 @@
 // The report of `--compare`.
 import { relative } from 'node:path'
 import { root } from '../../support/root'
-import type { Result, Task } from './tasks'
+import type { ComparisonTask, Result, Task } from './tasks'
+
+type Compared = Exclude<Task, ComparisonTask>
 
 export class Comparison {
   private compared = 0
@@ -15,7 +17,7 @@ export class Comparison {
   ) {}
 
   /** Returns what there is to say about the run, if anything. */
-  add(task: Task, { difference }: Result): string | undefined {
+  add(task: Compared, { difference }: Result): string | undefined {
     if (difference === undefined) {
       this.notCompared++
       return `NOT COMPARED ${this.selectionOf(task)}\n  the event loop is blocked with at least one of the builds`
@@ -36,7 +38,7 @@ export class Comparison {
   }
 
   /** The options that run only this task. */
-  private selectionOf(task: Task): string {
+  private selectionOf(task: Compared): string {
     const seed = `--seed ${task.seed}`
     if ('steps' in task) {
       const { scenario = relative(root, `${__dirname}/../scenarios/${task.name}.json`), set } = this.options
@@ -50,4 +52,4 @@ export class Comparison {
 }
 
 const patternFor = (text: string) => `^${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`
-const quoted = (text: string) => `'${text.replaceAll("'", "'\\''")}'`
+export const quoted = (text: string) => `'${text.replaceAll("'", "'\\''")}'`

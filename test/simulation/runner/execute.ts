@@ -5,6 +5,7 @@ import { realpathSync, writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
+import { Search } from '../differential/services/search'
 import { watchLoops } from '../driver/leftovers'
 import type { Modules, Outputs } from '../driver/simulation'
 import { runningProcess } from '../runtime/clock'
@@ -13,7 +14,7 @@ import type { Entry } from '../runtime/transcript'
 import { Config } from '../scenarios/harness/config'
 import { runScenario } from '../scenarios/harness/run'
 import { type Scenario, toFile } from '../scenarios/harness/scenario'
-import type { Result, Task } from './tasks'
+import type { ComparisonTask, Result, Task } from './tasks'
 
 simulateHosts()
 
@@ -30,6 +31,10 @@ export function modulesOf(module: string): Modules {
 /** Runs one task against the build of the package in the folder `module`. */
 export function execute(task: Task, module: string, outputs: Outputs = {}): Promise<Result> {
   const modules = modulesOf(module)
+  if ('against' in task) {
+    const other = task.against === 'stock' ? undefined : modulesOf(task.against)
+    return new Search(task, { this: modules, other }, outputs.trace).run()
+  }
   // Another build may keep the file in another folder.
   const dist = realpathSync(resolve(module, 'dist'))
   const isLoop = (file: string) => file.startsWith(dist) && file.endsWith('/consume-loop.js')
@@ -39,7 +44,7 @@ export function execute(task: Task, module: string, outputs: Outputs = {}): Prom
 }
 
 /** Runs a task only for its transcript. That needs nothing but the exports of the build, whose files may be others. */
-export async function transcribe(task: Task, module: string): Promise<Entry[]> {
+export async function transcribe(task: Exclude<Task, ComparisonTask>, module: string): Promise<Entry[]> {
   const entries: Entry[] = []
   const copy = structuredClone(task)
   if ('steps' in copy) await runScenario(copy, modulesOf(module), { entries })

@@ -22,3 +22,6 @@ export function* suite(first = 1, runs = 400, part?: string): Generator<Task> {
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
   yield* seeds(first, 0.2 * runs).map(randomCalls)
 }
+
+/** The random part ends with these services, whose figures are compared with those of stock kafkajs. */
+export const comparedSeeds = seeds(1, 200)

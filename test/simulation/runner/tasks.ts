@@ -2,11 +2,15 @@
 // The results of tasks with the same `name` are printed as one summary.
 import type { ExcuseCounts } from '../../support/excuses'
 import { scripts } from '../differential/scripts/index'
+import type { Cause, Worse } from '../differential/services/causes'
+import type { Drawn } from '../differential/services/choices'
 import type { Scenario } from '../scenarios/harness/scenario'
 
-export type DifferentialTask = { name: string; seed: number; script?: string; calls?: true }
+export type DifferentialTask = { name: string; seed: number; script?: string; calls?: true; service?: Drawn }
+/** Compares the figures of a service `against` 'stock' or the build in that folder. The seed draws a missing `service`. */
+export type ComparisonTask = { name: string; seed: number; against: string; known: Cause[]; service?: Drawn }
 /** A task that runs `twice` must give the same transcript and number of events both times. */
-export type Task = (Scenario | DifferentialTask) & { twice?: boolean }
+export type Task = (Scenario | DifferentialTask | ComparisonTask) & { twice?: boolean }
 
 /** What a worker process is sent. */
 export interface Request {
@@ -35,6 +39,8 @@ export interface Result {
   /** Of a differential test: what both sides measured, and the allowed differences that it showed. */
   figures?: string
   allowed?: string[]
+  /** Of a comparison. */
+  worse?: Worse[]
 }
 
 export const labelOf = (task: Task) => `${'script' in task ? task.script : task.name}, seed ${task.seed}`

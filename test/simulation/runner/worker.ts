@@ -31,6 +31,7 @@ process.on('message', async ({ task, module, otherModule }: Request) => {
     const text = `${result.events} and ${events} events\n${difference ?? ''}`
     if (difference || events !== result.events) result.violations.push({ kind: 'not deterministic', text })
   }
-  if (otherModule) result.difference = firstDifference(entries, await transcribe(task, otherModule))
+  if (otherModule && !('against' in task))
+    result.difference = firstDifference(entries, await transcribe(task, otherModule))
   process.send?.(result)
 })
