@@ -156,7 +156,7 @@ export class Leader {
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       const { moved: _, ...planReport } = plan.report
       return {
-        assignments: await runInSlices(this.encode(plan, strategy, group.askers), yieldToEventLoop),
+        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
         report: {
           ...planReport,
           ...ownerChanges,
@@ -213,18 +213,11 @@ export class Leader {
     const members: MemberHistory[] = []
     const allTopics = new Set<string>()
     const tools = consoleConsumersOf(joined)
-    /** The members that have sent `handled`. */
-    const askers = new Set<string>()
     for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
       const subscription = decodeSubscription(memberMetadata, names)
       const { rackId } = subscription
       const topics = tools.has(memberId) ? [] : subscription.topics
-      const { problem, handled, ...claims } = claimsOf(subscription, strategy, names)
-      if (handled) {
-        const subscribed = new Set(topics)
-        this.added.noteHandled(handled.filter(({ topic }) => subscribed.has(topic)))
-        askers.add(memberId)
-      }
+      const { problem, ...claims } = claimsOf(subscription, strategy, names)
       // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
       if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
       if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
@@ -235,11 +228,10 @@ export class Leader {
       members.push({ memberId, topics, ...claims, instanceId, rackId, ...history })
       yield
     }
-    return { members, unreadable, tools, askers, topics: allTopics }
+    return { members, unreadable, tools, topics: allTopics }
   }
 
-  private *encode(plan: Plan, strategy: Strategy, askers: ReadonlySet<string>): Work<MemberAssignment[]> {
-    const allHandled = this.added.handled
+  private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
     const leaving = new Set(plan.report.handOver?.leaving)
@@ -254,7 +246,6 @@ export class Leader {
       const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
         this.added.isListed(topic, id),
       )
-      const handled = strategy !== 'sticky' || askers.has(memberId) ? allHandled : []
       const roles = {
         waiting: waiting.has(memberId),
         leaving: leaving.has(memberId),
@@ -263,7 +254,7 @@ export class Leader {
       }
       const weights = memberId === this.round.memberId ? statementOf(this.options.weights) : undefined
       const incoming = plan.incoming(memberId)
-      entries.push(entryOf(memberId, { partitions: assigned, added, handled, ...roles, incoming, weights }))
+      entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming, weights }))
       yield
     }
     return entries

@@ -54,9 +54,8 @@ export function readAssignment(
     )
   const added = subscription.subscribed(extension.added)
   const incoming = subscription.subscribed(extension.incoming)
-  const handled = subscription.subscribed(extension.handled)
   const assigned = subscription.subscribed(received)
-  return { received, assigned, extension: { ...extension, added, incoming, handled } }
+  return { received, assigned, extension: { ...extension, added, incoming } }
 }
 
 interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isKafkaJSLoop' | 'afterLoss' | 'callbackMs'> {
@@ -77,7 +76,7 @@ export function keepAssignment(
   const notNew = partitionsWhere(assigned, (topic, id) => !cluster.added.isSinceLastRound(topic, id))
   const claims = claimed && [claimed.partitions, subscription.revoked]
   const gains = synced.protocol === stockName ? 0 : countedByNewOwner(notNew, claims)
-  cluster.added.roundEnded(subscription.topics, assigned, extension)
+  cluster.added.roundEnded(subscription.topics, assigned, extension.added)
   // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
   // `Rounds.plan`). So the member goes on claiming its previous assignment.
   if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)

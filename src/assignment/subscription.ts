@@ -17,7 +17,7 @@ import {
 } from '../protocol'
 import { checkSubscription } from './units'
 
-export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked' | 'handled'>
+export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked'>
 
 export const noHandOver: HandOverFields = {
   version: null,
@@ -139,9 +139,8 @@ export class Subscription {
     const subscribed = new Set(topics)
     const coPartitioned = this.coPartitioned.filter(list => list.every(topic => subscribed.has(topic)))
     const revoked = name === cooperativeName ? this.revoked : []
-    const handled = this.cluster.added.handledToSend
-    const hasExtension = handOver || this.timeouts || handled || coPartitioned.length + revoked.length > 0
-    const extension = hasExtension ? { ...(handOver ?? noHandOver), coPartitioned, revoked, handled } : null
+    const hasExtension = handOver || this.timeouts || coPartitioned.length + revoked.length > 0
+    const extension = hasExtension ? { ...(handOver ?? noHandOver), coPartitioned, revoked } : null
     // Report the held partitions, except those that no longer exist. A partition that was never in this member's
     // metadata is reported too: the leader assigned it from newer metadata, and would otherwise move it.
     const claimed = held.filter(({ topic, id, wasInMetadata }) => !wasInMetadata || this.exists(topic, id))

@@ -1,8 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import { t } from '../loop/group/testing/fake-group'
 import { useFakeTimers } from '../loop/group/testing/fake-timers'
-import { maxRanges, type TopicRanges } from '../support/ranges'
-import { now } from '../support/timing'
 import { KnownTopics } from './known-topics'
 
 const hour = 3_600_000
@@ -21,11 +19,10 @@ function member() {
     }))
     known.updateTopics([{ topic: 't', topicErrorCode: 0, partitionMetadata }], mayBeOld)
   }
-  const round = (ids: number[], told: { added?: ReturnType<typeof t>; handled?: TopicRanges[] } = {}) =>
-    added.roundEnded(['t'], t(...ids), { added: [], handled: [], ...told })
+  const round = (ids: number[], told: ReturnType<typeof t> = []) => added.roundEnded(['t'], t(...ids), told)
   see(4)
   round([0, 1])
-  const idsWhere = (is: 'isNew' | 'isListed' | 'isSinceLastRound' | 'wasHandled') =>
+  const idsWhere = (is: 'isNew' | 'isListed' | 'isSinceLastRound') =>
     [0, 1, 2, 3, 4, 5, 6].filter(id => added[is]('t', id))
   return { added, see, round, idsWhere }
 }
@@ -33,7 +30,7 @@ function member() {
 test('an added partition is new until it has had a commit, whoever says that it was added', () => {
   const { added, see, round, idsWhere } = member()
   see(7)
-  round([3], { added: t(3) })
+  round([3], t(3))
   expect([idsWhere('isNew'), idsWhere('isListed')]).toEqual([
     [3, 4, 5, 6],
     [4, 5, 6],
@@ -96,24 +93,4 @@ test('a partition can have had an owner once a round has passed with it, in the 
   round([])
   see(4)
   expect(added.isSinceLastRound('t', 0)).toBe(true)
-})
-
-test('a handled partition is untold until an assignment repeats it, and hearing it again does not prolong it', () => {
-  const { added, round, idsWhere } = member()
-  added.noteOwnHandled('t', 5, now())
-  round([])
-  expect(added.hasUntold).toBe(true)
-  const handled: TopicRanges[] = [{ topic: 't', ranges: [[4, 5]] }]
-  round([], { handled })
-  expect([added.hasUntold, idsWhere('wasHandled'), added.handled]).toEqual([false, [4, 5], handled])
-  jest.advanceTimersByTime(200_000)
-  round([], { handled })
-  jest.advanceTimersByTime(200_000)
-  expect(added.handled).toEqual([])
-})
-
-test('only a limited number of ranges is sent', () => {
-  const { added } = member()
-  for (let id = 0; id < 1000; id += 2) added.noteOwnHandled('t', id, now())
-  expect(added.handled[0]!.ranges).toHaveLength(maxRanges)
 })

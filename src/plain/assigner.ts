@@ -150,7 +150,11 @@ export class PlainAssigner {
     viewOf(coordinator, {
       joinGroup: request => this.join(coordinator, request).catch(this.member.noteLoss),
       syncGroup: request => this.sync(coordinator, request).catch(this.member.noteLoss),
-      heartbeat: request => this.member.heartbeat(request, coordinator.heartbeat(request)),
+      heartbeat: request => {
+        const response = this.member.heartbeat(request, coordinator.heartbeat(request))
+        this.starts.recheck(coordinator)
+        return response
+      },
       offsetCommit: request => this.member.watch(request, this.starts.commit(coordinator, request)),
       offsetFetch: request => this.starts.watchOffsets(coordinator.offsetFetch(request)),
       leaveGroup: request => this.member.leave(() => coordinator.leaveGroup(request)),

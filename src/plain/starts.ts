@@ -21,18 +21,21 @@ interface KafkaJSFetchResponse {
  * where it was, and a partition that was added to its topic starts at its first record.
  *
  * Both would repeat records for a service that never commits, and a plain assigner cannot see `autoCommit`. So until a
- * member has seen a commit, a partition starts as with kafkajs if this member or another may have had its records.
+ * member has seen a commit in its topic, a partition starts as with kafkajs if any member may have had its records.
  */
 export class Starts {
   /** The next offset of each partition that this member reads without a commit. */
   private readonly positions = new Map<string, string>()
   /** The partitions that this member has seen a commit for. kafkajs asks for those only after a seek or a reset. */
   private readonly committed = new Set<string>()
-  /** The size of each topic after the last round, for as long as the member has seen no commit. */
-  private readonly lastSizes = new Map<string, number>()
-  /** The partitions from which kafkajs has fetched records, for as long as the member has seen no commit. */
+  /** The topics for which it has seen a commit. A service may commit some of its topics, and only watch others. */
+  private readonly committedTopics = new Set<string>()
+  /** The partitions from which kafkajs has fetched records, for as long as their topic has no commit. */
   private readonly fetched = new Set<string>()
-  private hasSeenCommit = false
+  /** The sizes of the topics without a commit, as far as they were read after the last round, and after the one before. */
+  private sizes = { last: new Map<string, number>(), before: new Map<string, number>() }
+  /** The topics whose sizes have yet to be requested after the last round. */
+  private unread: readonly string[] = []
   private recheckAt = 0
 
   constructor(
@@ -43,6 +46,8 @@ export class Starts {
   /** For a `run()` of the service, which may have reset or deleted the group's offsets since its `stop()`. */
   beginAnew(): void {
     this.metadata.added.forgetSizes()
+    this.sizes.last.clear()
+    this.recheckAt = 0
   }
 
   synced({ before, assigned, afterLoss }: Round, topics: readonly string[], coordinator: Broker): void {
@@ -50,28 +55,38 @@ export class Starts {
     const [had, has] = [new Set(namesOf(afterLoss ? [] : before)), new Set(namesOf(assigned))]
     for (const name of this.positions.keys()) if (!had.has(name) || !has.has(name)) this.positions.delete(name)
 
-    // Another member may have read what existed after the last round, and no commit would show that.
-    if (!this.hasSeenCommit) for (const [topic, size] of this.lastSizes) added.age(topic, size)
-    // kafkajs' own metadata can be minutes old. If the request fails, the next round repeats it.
-    const isRecheckDue = !this.hasSeenCommit && now() >= this.recheckAt
-    if (isRecheckDue) this.recheckAt = now() + recheckMs
-    const due = topics.filter(topic => isRecheckDue || added.oldSize(topic) === undefined)
-    if (due.length > 0) this.readSizes(due, coordinator).catch(() => {})
+    this.sizes = { last: new Map(), before: this.sizes.last }
+    this.unread = topics.filter(topic => !this.committedTopics.has(topic) || added.oldSize(topic) === undefined)
+    this.recheck(coordinator)
   }
 
-  private async readSizes(names: string[], coordinator: Broker): Promise<void> {
+  /** Called after each round and heartbeat. kafkajs' own metadata can be minutes old. */
+  recheck(coordinator: Broker): void {
+    if (this.unread.length === 0 || now() < this.recheckAt) return
+    this.recheckAt = now() + recheckMs
+    // If the request fails, the next round repeats it.
+    this.readSizes([...this.unread], this.sizes.last, coordinator).catch(() => {})
+    this.unread = []
+  }
+
+  private async readSizes(names: string[], sizes: Map<string, number>, coordinator: Broker): Promise<void> {
     const { added } = this.metadata
     const topics = []
     for (const { topic, partitionMetadata } of (await requestMetadata(coordinator, names)).topicMetadata) {
       const size = partitionMetadata.length
       added.noteSize(topic, size)
-      this.lastSizes.set(topic, size)
+      sizes.set(topic, size)
       const partitions = partitionMetadata.map(({ partitionId }) => ({ partition: partitionId }))
-      if (size > (added.oldSize(topic) ?? size)) topics.push({ topic, partitions })
+      if (size > (added.oldSize(topic) ?? size) && !this.committedTopics.has(topic)) topics.push({ topic, partitions })
     }
     // kafkajs asks only for the offsets of this member's partitions, and an idle member has none.
-    if (topics.length > 0 && !this.hasSeenCommit)
-      await this.watchOffsets(coordinator.offsetFetch({ groupId: this.groupId, topics }))
+    if (topics.length > 0) await this.watchOffsets(coordinator.offsetFetch({ groupId: this.groupId, topics }))
+  }
+
+  /** Another member may have read what existed in the round before this one, and without commits nothing shows that. */
+  private isNew(topic: string, id: number): boolean {
+    const isUnread = this.committedTopics.has(topic) || id >= (this.sizes.before.get(topic) ?? Number.POSITIVE_INFINITY)
+    return isUnread && this.metadata.added.isNew(topic, id)
   }
 
   readonly fetchTopicsOffset: Step<KafkaJSCluster['fetchTopicsOffset']> = async (lookUp, queries) => {
@@ -80,7 +95,7 @@ export class Starts {
     const added = fromEnd
       .map(({ topic, partitions }) => ({
         topic,
-        partitions: partitions.filter(each => this.metadata.added.isNew(topic, each.partition)),
+        partitions: partitions.filter(each => this.isNew(topic, each.partition)),
       }))
       .flatMap(query => (query.partitions.length > 0 ? { ...query, fromBeginning: true } : []))
     const [found, responses] = await Promise.all([lookUp(queries), added.length > 0 ? lookUp(added) : []])
@@ -89,7 +104,7 @@ export class Starts {
     for (const { topic, partitions } of found)
       for (const entry of startsAtEnd.has(topic) ? partitions : []) {
         const name = nameOf(topic, entry.partition)
-        if (this.committed.has(name) || (!this.hasSeenCommit && this.fetched.has(name))) continue
+        if (this.committed.has(name) || (!this.committedTopics.has(topic) && this.fetched.has(name))) continue
         const start = this.positions.get(name) ?? beginnings.get(name)?.offset ?? entry.offset
         // The log is shorter than the position if it was truncated, or its topic was recreated.
         if (BigInt(start) < BigInt(entry.offset)) entry.offset = start
@@ -111,12 +126,12 @@ export class Starts {
         if (this.positions.has(name)) this.positions.set(name, String(fetchOffset))
       }
     const response = broker.fetch(request)
-    if (!this.hasSeenCommit) response.then(this.noteRecords, () => {})
+    response.then(this.noteRecords, () => {})
     return response
   }
 
   private readonly noteRecords = (response: unknown): void => {
-    for (const { topicName, partitions } of this.hasSeenCommit ? [] : (response as KafkaJSFetchResponse).responses)
+    for (const { topicName, partitions } of (response as KafkaJSFetchResponse).responses)
       for (const { partition, messages } of partitions) {
         const name = nameOf(topicName, partition)
         if (messages.length > 0 && this.positions.has(name)) this.fetched.add(name)
@@ -139,7 +154,8 @@ export class Starts {
     request: Parameters<Broker['offsetCommit']>[0],
   ): ReturnType<Broker['offsetCommit']> {
     // A refused commit shows too that the service commits.
-    this.hasSeenCommit ||= request.topics.some(({ partitions }) => partitions.some(({ offset }) => Number(offset) >= 0))
+    for (const { topic, partitions } of request.topics)
+      if (partitions.some(({ offset }) => Number(offset) >= 0)) this.committedTopics.add(topic)
     const response = await coordinator.offsetCommit(request)
     for (const { topic, partitions } of request.topics)
       for (const { partition, offset } of partitions) this.noteCommit(topic, partition, offset)
@@ -148,7 +164,7 @@ export class Starts {
 
   private noteCommit(topic: string, partition: number | string, offset: unknown): void {
     const name = nameOf(topic, partition)
-    this.hasSeenCommit ||= Number(offset) >= 0
+    if (Number(offset) >= 0) this.committedTopics.add(topic)
     this.committed.add(name)
     this.positions.delete(name)
   }

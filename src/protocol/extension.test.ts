@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { decodeAssignment, encodeAssignment } from './assignment'
 import { claimsOf } from './claims'
-import { extendUserData, splitUserData, timeoutsIn } from './extension'
+import { decodeAssignmentUserData, extendUserData, noAssignmentExtension, splitUserData, timeoutsIn } from './extension'
 import { NameTable } from './names'
 import { decodeSubscription, encodeSubscription } from './subscription'
 import { strictAssignment, strictSubscription } from './testing/strict'
@@ -78,7 +78,7 @@ test('an assignment has userData only while there is something to tell, and surv
   const nothing = { added: [], waiting: false, leaving: false, hasSuccessor: false, isOwed: false, incoming: [] }
   expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing }))?.userData).toBeNull()
   const incoming = [{ topic: 't', partitions: [1], from: 'a', isRevoked: true }]
-  const told = { ...nothing, leaving: true, hasSuccessor: true, isOwed: true, incoming, handled: [] }
+  const told = { ...nothing, leaving: true, hasSuccessor: true, isOwed: true, incoming }
   const bytes = encodeAssignment({ partitions: owned, ...told })
   expect(decodeAssignment(bytes)).toEqual({ partitions: owned, extension: told, problem: null })
   bytes[bytes.length - 8] = 0x7f
@@ -100,15 +100,19 @@ test("added partitions alone make an extension, and another client's userData is
   expect(decodeAssignment(ofPython).extension).toBeUndefined()
 })
 
-test('handled partitions are appended to both extensions, after the bytes that 92193eb5 reads', () => {
-  const handled = [{ topic: 't', ranges: [[4, 7] as const, [9, 9] as const] }]
-  const bytes = encodeAssignment({ partitions: owned, added: owned, handled })
-  expect(decodeAssignment(bytes).extension).toMatchObject({ added: owned, handled })
-  const fields = { ...extension, revoked: owned }
-  const timeouts = { sessionTimeout: 1, rebalanceTimeout: 2 }
-  const [without, withIt] = [fields, { ...fields, handled }].map(each =>
-    extendUserData(new Uint8Array(), each, timeouts),
-  )
-  expect(splitUserData(withIt!, new NameTable())).toMatchObject({ extension: { ...fields, handled }, timeouts })
-  expect(withIt!.subarray(4, without!.length - 8)).toEqual(without!.subarray(4, -8))
+test('the extensions of 762b9163 are read, although they have the field `handled`', () => {
+  const t = (id: number) => [{ topic: 't', partitions: [id] }]
+  const ofAssignment =
+    '4b4a5341000000300000000100017400000001000000040000000000000001000174000000020000000400000007000000090000000900077b2274223a327d'
+  expect(decodeAssignmentUserData(Buffer.from(ofAssignment, 'hex'), new NameTable())).toEqual({
+    extension: { ...noAssignmentExtension, added: t(4), weights: '{"t":2}' },
+    problem: null,
+  })
+  const ofSubscription =
+    '00000029000132000000000000000000000000000000030000000100017400000001000000010000000100000002000000010001740000000200000004000000070000000900000009000000494b4a5341'
+  expect(splitUserData(Buffer.from(ofSubscription, 'hex'), new NameTable())).toMatchObject({
+    extension: { version: '2', waiting: true, waitingSince: 3, revoked: t(1) },
+    timeouts: { sessionTimeout: 1, rebalanceTimeout: 2 },
+    problem: null,
+  })
 })

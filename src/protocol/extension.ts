@@ -2,7 +2,6 @@
 // assignments. docs/maintainers/protocol.md has both layouts. Each layout has a version number, and a later version may
 // only append fields.
 
-import { maxRanges, type TopicRanges } from '../support/ranges'
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
 import { NameTable } from './names'
 import { Reader } from './reader'
@@ -31,8 +30,6 @@ export interface SubscriptionExtension {
    * member still owns these partitions, the leader moves them rather than others.
    */
   readonly revoked: readonly PartitionList[]
-  /** See `AddedPartitions.handledToSend`. */
-  readonly handled?: readonly TopicRanges[] | undefined
 }
 
 /** The timeouts in ms that the coordinator applies to a static member. Only that member's successor reads them. */
@@ -54,8 +51,6 @@ export interface AssignmentExtension {
   /** The member gets nothing only because other members have to give up its partitions first. */
   readonly isOwed: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
-  /** The added partitions of which a member of a group without commits has handled a record. */
-  readonly handled: readonly TopicRanges[]
   /** Only in the leader's own assignment: the weights that it has planned with (see assignment/weights.ts). */
   readonly weights?: string | undefined
 }
@@ -67,7 +62,6 @@ export const noAssignmentExtension: AssignmentExtension = {
   hasSuccessor: false,
   isOwed: false,
   incoming: [],
-  handled: [],
 }
 
 /**
@@ -81,8 +75,8 @@ export function extendUserData(
 ): Uint8Array {
   const writer = new Writer()
   writer.int16(extensionVersion)
-  const { waiting, leaving, warmsUp, handled, hasSought = false } = extension
-  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, handled !== undefined, hasSought))
+  const { waiting, leaving, warmsUp, hasSought = false } = extension
+  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, false, hasSought))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
   writer.topicPartitions(canonicalPartitions(extension.warming))
@@ -91,7 +85,6 @@ export function extendUserData(
   writer.int32(extension.waitingSince ?? -1)
   writer.topicPartitions(canonicalPartitions(extension.revoked))
   if (timeouts) for (const ms of [timeouts.sessionTimeout, timeouts.rebalanceTimeout]) writer.int32(ms)
-  if (handled) writeRanges(writer, handled)
   writer.int32(writer.written.length)
   writer.int32(marker)
   return Uint8Array.from([...standard, ...writer.written])
@@ -129,13 +122,12 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
   }
   const readMs = () => reader.int32('extension.timeouts')
   const timeouts = flags & 8 ? { sessionTimeout: readMs(), rebalanceTimeout: readMs() } : undefined
-  const handled = flags & 32 ? { handled: readRanges(reader) } : null
+  if (flags & 32) skipHandled(reader)
   const listed = extension.coPartitioned.flat()
   if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
   const { problem } = reader
   const standard = userData.subarray(0, end - length)
-  if (problem) return { standard, extension: null, problem }
-  return { standard, extension: { ...extension, ...handled }, timeouts, problem }
+  return problem ? { standard, extension: null, problem } : { standard, extension, timeouts, problem }
 }
 
 export const timeoutsIn = (userData: Uint8Array | null): Timeouts | undefined =>
@@ -146,17 +138,16 @@ export const timeoutsIn = (userData: Uint8Array | null): Timeouts | undefined =>
  * group to the new consumer protocol (KIP-848) only if its assignments have no userData.
  */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
-  const { added, waiting, leaving, hasSuccessor, isOwed, incoming, handled, weights } = {
+  const { added, waiting, leaving, hasSuccessor, isOwed, incoming, weights } = {
     ...noAssignmentExtension,
     ...extension,
   }
   const hasWeights = weights !== undefined
-  if (added.length + incoming.length + handled.length === 0 && !waiting && !leaving && !isOwed && !hasWeights)
-    return null
+  if (added.length + incoming.length === 0 && !waiting && !leaving && !isOwed && !hasWeights) return null
   const writer = new Writer()
   writer.int32(marker)
   writer.int16(extensionVersion)
-  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed, handled.length > 0, hasWeights))
+  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed, false, hasWeights))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
   for (const each of incoming) {
@@ -164,7 +155,6 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
     writer.int16(flagsOf(each.isRevoked))
     writer.topicPartitions([each])
   }
-  if (handled.length > 0) writeRanges(writer, handled)
   if (hasWeights) writer.string(weights)
   return writer.written
 }
@@ -184,6 +174,7 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     const isRevoked = (reader.int16('extension.incoming') & 1) !== 0
     return canonicalPartitions(reader.topicPartitions('extension.incoming')).map(list => ({ ...list, from, isRevoked }))
   })
+  if (flags & 16) skipHandled(reader)
   const extension: AssignmentExtension = {
     added,
     waiting: (flags & 1) !== 0,
@@ -191,30 +182,16 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     hasSuccessor: (flags & 4) !== 0,
     isOwed: (flags & 8) !== 0,
     incoming: incoming.flat(),
-    handled: flags & 16 ? readRanges(reader) : [],
     ...(flags & 32 && { weights: reader.string('extension.weights') }),
   }
   return { extension: reader.problem ? null : extension, problem: reader.problem }
 }
 
-function writeRanges(writer: Writer, lists: readonly TopicRanges[]): void {
-  writer.int32(lists.length)
-  for (const { topic, ranges } of lists) {
-    writer.string(topic)
-    writer.int32(ranges.length)
-    for (const id of ranges.flat()) writer.int32(id)
-  }
-}
-
-function readRanges(reader: Reader): TopicRanges[] {
+/** Only 762b9163 writes this field. It has no meaning to this release, but other fields may follow it. */
+function skipHandled(reader: Reader): void {
   const field = 'extension.handled'
-  const readRange = () => [reader.int32(field), reader.int32(field)] as const
-  const readTopic = () => ({
-    topic: reader.string(field),
-    ranges: reader.array(field, 8, readRange).slice(0, maxRanges),
-  })
-  // One entry for each topic, so that the work of merging them is limited too.
-  return [...new Map(reader.array(field, 6, readTopic).map(each => [each.topic, each])).values()]
+  const readRange = () => [reader.int32(field), reader.int32(field)]
+  reader.array(field, 6, () => [reader.string(field), reader.array(field, 8, readRange)])
 }
 
 const stringsOf = (reader: Reader, field: string) => reader.array(field, 2, () => reader.string(field))

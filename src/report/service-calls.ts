@@ -9,26 +9,20 @@ interface Failures {
   callbackSlow(callback: string, ms: number): void
 }
 
-/**
- * Calls one of the service's callbacks, and reports an error or a timeout. Resolves with whether it has succeeded, after
- * `timeoutMs` at the latest.
- */
+/** Calls one of the service's callbacks, and reports an error or a timeout. Resolves after `timeoutMs` at the latest. */
 export async function callService(reporter: Failures, name: string, callback: () => unknown, timeoutMs: number) {
   let isCounted = false
   // The error is caught inside `run`, so that it is logged even if the callback rejects after the timeout.
   const run = async () => {
     try {
       await callback()
-      return true
     } catch (error) {
       reporter.callbackFailed(name, `threw ${describeError(error)}`, isCounted)
-      return false
     }
+    return true
   }
-  const hasSucceeded = await within(run(), timeoutMs)
-  if (hasSucceeded !== undefined) return hasSucceeded
+  if (await within(run(), timeoutMs)) return
   isCounted = true
   if (name === 'onPartitionsAssigned') reporter.callbackSlow(name, timeoutMs)
   else reporter.callbackFailed(name, `did not finish within ${timeoutMs} ms; the group continues`)
-  return false
 }

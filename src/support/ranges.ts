@@ -1,12 +1,7 @@
 /** A set of partition ids, as inclusive ranges in ascending order. */
 export type Ranges = readonly (readonly [first: number, last: number])[]
 
-export interface TopicRanges {
-  readonly topic: string
-  readonly ranges: Ranges
-}
-
-/** How many ranges of one topic are sent to the group or read from it. Each commit and assignment may repeat them. */
+/** How many ranges of one topic a commit lists, or are read from one. */
 export const maxRanges = 32
 
 export const includes = (ranges: Ranges, id: number): boolean =>

@@ -23,8 +23,6 @@ export interface PartitionsChange extends Pick<PartitionsEvent, 'memberId' | 'ge
 
 /** Calls the application's callbacks. If one throws or times out, that is logged, and the next callback may start. */
 export class Callbacks {
-  /** Counts the calls of partition callbacks that have thrown or timed out. */
-  failures = 0
   options: AssignorOptions = {}
   /** Each partition callback is chained to this, so it starts only after the one before has ended or timed out. */
   private queue: Promise<void> = Promise.resolve()
@@ -84,7 +82,7 @@ export class Callbacks {
       if (change.partitions.length === 0) return
       const event = { ...change, groupId: this.reporter.groupId, partitions: partitionsByTopic(change.partitions) }
       const start = timers.now()
-      if (!(await callService(this.reporter, name, () => callback(event, change), timeoutMs))) this.failures++
+      await callService(this.reporter, name, () => callback(event, change), timeoutMs)
       this.spentMs[name === 'onPartitionsAssigned' ? 'assign' : 'revoke'] += timers.now() - start
     })
     // If `prepare` throws, the caller gets the error and crashes the consumer. The queue has to keep working

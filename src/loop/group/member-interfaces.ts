@@ -19,8 +19,6 @@ export interface PartitionConsumer {
    * offsets that their handlers have resolved. Never rejects.
    */
   flush(partitions: readonly Partition[]): Promise<void>
-  /** Called just before the member gives these partitions up, if `onPartitionsRevoked` has succeeded for them. */
-  released(partitions: readonly Partition[]): void
   /**
    * Counts an error of `onPartitionsAssigned` like an error of the partition's handler. Resolves when the next attempt
    * is due, or when the partition is gone. If the retries are used up, the consumer crashes.

@@ -10,7 +10,7 @@ import {
   typeOf,
 } from '../../cluster/failures'
 import { stockName } from '../../protocol'
-import { now, within } from '../../support/timing'
+import { now } from '../../support/timing'
 import { callbackTimeoutOf } from './callbacks'
 import { DeadMembers } from './crash-recovery/dead-members'
 import { logFailedJoin } from './failed-joins'
@@ -35,8 +35,6 @@ export const secondRoundMs = 2000
  * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
  */
 export const betweenRoundsMs = 25
-/** How long a stop waits for the round of `tellHandled()`, once the other members can have noticed it. */
-const lastRoundMs = 2000
 
 const groupIsRebalancing = 'the group is rebalancing'
 
@@ -374,7 +372,7 @@ export class Member {
     const { partitions, callbacks, reporter } = this.group
     await this.awaitLateHeartbeat()
     const held = partitions.held.length
-    let wasRebalancing = rounds.isUnfinished || partitions.draining.length > 0
+    const wasRebalancing = rounds.isUnfinished || partitions.draining.length > 0
     this.topicWatch.stop()
     membership.enter('leaving')
     partitions.revokeAll()
@@ -382,7 +380,6 @@ export class Member {
     else ownership.lose()
     this.group.inBackground(() => this.finishRound())
     while (partitions.held.length > 0) await this.waits.forChange().catch(problem => this.recover(problem))
-    if (this.group.cluster.added.hasUntold && !(await this.tellHandled())) wasRebalancing = true
     membership.enter('stopped')
     membership.heartbeatDue.notify()
     const { remains, error } = await leaveGroup(membership, this.group, wasRebalancing)
@@ -390,19 +387,6 @@ export class Member {
     // A callback that is still running concerns no partition that this member holds. So it delays only the return of
     // `stop()`, and not the LeaveGroup.
     await callbacks.finished()
-  }
-
-  /**
-   * A LeaveGroup carries no data. So a member that has released added partitions in a group without commits joins a
-   * last round, whose assignment it ignores, or their next owner would read them from their beginning again. Stock
-   * members would only make it wait. Returns false if that round is unfinished.
-   */
-  private async tellHandled(): Promise<boolean> {
-    const { membership, rounds } = this
-    if (!membership.hasSession || membership.isInRound || membership.lastRound?.protocol === stockName) return true
-    membership.rejoin('this member has read added partitions, and is about to stop')
-    const hasEnded = rounds.joinAndSync().then(Boolean, () => false)
-    return (await within(hasEnded, membership.options.heartbeatIntervalMs + lastRoundMs)) ?? false
   }
 
   /**

@@ -124,7 +124,6 @@ export class Ownership {
   /** Commits, calls `onPartitionsRevoked`, gives the partitions up, and asks for the round in which they can move. */
   private async release(revoked: readonly Partition[]): Promise<void> {
     this.releasedAt = now()
-    const { failures } = this.group.callbacks
     for (const partition of revoked) partition.isReleasing = true
     const committed = this.listener.releasing().then(() => this.commit(revoked))
     // Let an `onPartitionsRevoked` that is earlier in the queue include these partitions too. But not a partition that
@@ -144,7 +143,6 @@ export class Ownership {
     if (await committed) await this.commit(stillHeld())
     const released = stillHeld()
     if (released.length === 0) return
-    if (this.group.callbacks.failures === failures) this.consumer.released(released)
     this.giveUp(released)
     this.membership.rejoin(secondRound)
   }

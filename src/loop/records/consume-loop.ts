@@ -175,11 +175,6 @@ export class ConsumeLoop implements PartitionConsumer {
     return makeLastCommits(states, this)
   }
 
-  released(partitions: readonly Partition[]): void {
-    for (const state of partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? []))
-      this.starts.released(state)
-  }
-
   keepsFailing(): boolean {
     return this.retries.keepsFailing
   }

@@ -72,6 +72,8 @@ export const asStock = Symbol('as stock')
 export const aboveStock = (ours: number, stock: number) => ours > stock
 /** The figure is 0 with stock kafkajs, and above 0 with the package. */
 export const onlyOurs = (ours: number, stock: number) => stock === 0 && ours > 0
+/** Unlike the value 0, this expects nothing of stock kafkajs. */
+export const none = (ours: number) => ours === 0
 export const some = (ours: number) => ours > 0
 export const below = (limit: number) => (ours: number) => ours < limit
 /** `atMost(1.1, 5)` allows 1.1 times stock's value plus 5. */

@@ -134,7 +134,6 @@ export function fakeConsumer() {
     phasesChanged: jest.fn(),
     isBusy: ({ id }: Partition) => busy.has(id),
     staysUntil: jest.fn<PartitionConsumer['staysUntil']>(() => 0),
-    released: jest.fn(),
     flush: jest.fn<PartitionConsumer['flush']>(async () => {}),
     backOff: jest.fn<PartitionConsumer['backOff']>(),
     isStuck: jest.fn(() => false),

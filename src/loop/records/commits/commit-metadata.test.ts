@@ -38,7 +38,6 @@ function create(fromBeginning = false) {
 
 test('a commit has the lowest count that the member has seen', () => {
   const { added, read, sent } = create()
-  added.age('t', 9)
   expect([sent(), sent({ metadata: null })]).toEqual(Array(2).fill('kafkajs-sticky-assignor partitions=4'))
   read('kafkajs-sticky-assignor partitions=3')
   added.forgetSizes()

@@ -23,17 +23,13 @@ export class GroupCommits {
     states: readonly PartitionState[],
     known: OffsetResults,
   ): Promise<(state: PartitionState) => boolean> {
-    const { cluster, service, commitMetadata } = this.run
+    const { cluster, commitMetadata } = this.run
     const results = new Map([...known].filter(([, { error }]) => !error))
     // Every topic begins with partition 0.
     const doubtful = new Set(
       states.filter(({ name, partition }) => partition.id > 0 && Number(results.get(name)?.offset) < 0),
     )
-    const wasHandled = ({ topic, partition }: PartitionState) =>
-      !service.autoCommit && cluster.added.wasHandled(topic, partition.id)
-    // A handled record counts only if no topic has a commit.
-    const topics = [...doubtful].some(wasHandled) ? service.topics : []
-    const sizes = new Map(topics.map(topic => [topic, cluster.partitions(topic).length]))
+    const sizes = new Map<string, number>()
     // The leader may have assigned a partition that this member's metadata do not list yet.
     for (const { topic, partition } of doubtful)
       sizes.set(topic, Math.max(sizes.get(topic) ?? cluster.partitions(topic).length, partition.id))
@@ -42,23 +38,20 @@ export class GroupCommits {
       results.set(name, result)
     const counts = new Map<string, number>()
     const errors = new Map<string, unknown>()
-    let mayHaveCommit = false
     for (const { topic, id } of all) {
       const result = results.get(nameOf(topic, id))
       const error = errorOf(result)
       if (error) errors.set(topic, error)
-      else if (result!.offset === '-1') continue
-      else
+      else if (result!.offset !== '-1')
         counts.set(
           topic,
           Math.min(counts.get(topic) ?? Number.POSITIVE_INFINITY, commitMetadata.read(topic, id, result!)),
         )
-      mayHaveCommit ||= Boolean(error) || Number(result!.offset) >= 0
     }
     return state => {
       const { topic, partition } = state
       if (!doubtful.has(state)) return false
-      if (cluster.added.isNew(topic, partition.id, counts.get(topic))) return mayHaveCommit || !wasHandled(state)
+      if (cluster.added.isNew(topic, partition.id, counts.get(topic))) return true
       if (errors.has(topic)) throw errors.get(topic)
       return false
     }

@@ -42,9 +42,7 @@ export class Starts {
   constructor(
     private readonly run: RunState,
     private readonly commits: Commits,
-  ) {
-    run.cluster.added.sharesHandled = !run.service.autoCommit
-  }
+  ) {}
 
   // ---- At the assignment
 
@@ -181,20 +179,6 @@ export class Starts {
     // A lookup that is still in flight must not choose another start after this.
     if (cursor.isInitializing) cursor.abandoned()
     if (start !== null) this.commits.addStart(state, start)
-  }
-
-  /**
-   * Implements `PartitionConsumer.released`. In a group without commits, a new partition of which a handler has
-   * finished a record is now new no longer. After a kill, a lost membership or a failed `onPartitionsRevoked` it stays
-   * new, because the service may only have buffered that record.
-   */
-  released(state: PartitionState): void {
-    const { cluster, coordinator, commitMetadata } = this.run
-    // A static member's successor gets the same assignment, which may list the partition as added however old it is.
-    const toldAt = coordinator.instanceId ? now() : state.assignedAt
-    if (!this.added.has(state) || !state.hasUncommitted || commitMetadata.hasSeenCommit) return
-    if (this.commits.refreshed(state).offset === null)
-      cluster.added.noteOwnHandled(state.topic, state.partition.id, toldAt)
   }
 
   private started(state: PartitionState): void {

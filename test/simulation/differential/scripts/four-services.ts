@@ -1,8 +1,11 @@
-// The rules for added partitions, tried on four ways to keep offsets. None of these services may
-// repeat or skip a record. `--script '^four services' --each` prints the figures.
+// The rules for added partitions, tried on four ways to keep offsets. None of these services may skip a record, and only
+// one that never commits may repeat any.
+// `--script '^four services' --each` prints the figures.
 import { rebalanceEvents } from '../../driver/events'
-import type { RunOptions, Service } from '../../driver/service'
-import { after, at, range, sleep, topic } from '../helpers'
+import type { RunOptions } from '../../driver/service'
+import { expectRepeatsOfAdded, readsAddedAgain } from '../added-repeats'
+import { after, at, none, range, sleep, topic } from '../helpers'
+import { stop } from '../pods'
 import type { Script, Scripts } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
@@ -11,6 +14,7 @@ const loops = { cooperative: 'cooperative', plain: 'sticky', eager: 'sticky' } a
 type Kind = { service: (typeof services)[number]; loop: keyof typeof loops }
 
 const atEnd = 'a partition without an offset starts at its end'
+const repeatsAdded = ({ service, loop }: Kind) => service === 'none' && loop !== 'plain'
 const setupOf = ({ service, loop }: Kind, partitions: number): Setup => ({
   brokers: 3,
   partitions,
@@ -47,8 +51,6 @@ function podsOf(sim: Testbed, { service, loop }: Kind) {
   }
 }
 
-const stop = ({ process, consumer }: Service) => new Promise(done => process.run(() => done(consumer.disconnect())))
-
 function expectEachOnce(sim: Testbed) {
   sim.check('repeated', sim.duplicates, 0)
   sim.check('skipped', sim.unhandled, ours => ours === 0)
@@ -65,7 +67,8 @@ async function burst(sim: Testbed, ids = range(sim.cluster.partitions.length)) {
 const deployAfterGrowth =
   (kind: Kind, count: number): Script =>
   async testbed => {
-    const sim = testbed(setupOf(kind, 3))
+    const setup = setupOf(kind, 3)
+    const sim = testbed({ ...setup, breaks: { ...setup.breaks, ...(repeatsAdded(kind) && readsAddedAgain) } })
     const start = podsOf(sim, kind)
     const old = await Promise.all(range(count).map(start))
     await burst(sim)
@@ -80,7 +83,10 @@ const deployAfterGrowth =
     await burst(sim)
     await Promise.all(next.slice(count / 2).map(stop))
     await burst(sim)
-    expectEachOnce(sim)
+    if (!repeatsAdded(kind)) return expectEachOnce(sim)
+    // In an eager group, each of the rounds starts all partitions anew.
+    expectRepeatsOfAdded(sim, 3, kind.loop === 'eager' ? 10 : 7)
+    sim.check('skipped', sim.unhandled, none)
   }
 
 /** Partition 3 stays quiet. While all pods are down, an operator sets partition 5 to "latest". */

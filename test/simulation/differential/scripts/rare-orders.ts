@@ -1,25 +1,14 @@
 // Rare orders of events in which the rules for starts, stops and limits could lose or repeat records.
 import type { Transaction } from 'kafkajs'
-import { rebalanceEvents } from '../../driver/events'
-import type { EachBatch, EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
-import { after, atMost, below, type Expected, fail, range, sleep, topic } from '../helpers'
+import type { EachBatch, EachMessage, RunOptions } from '../../driver/service'
+import { expectRepeatsOfAdded, readsAddedAgain } from '../added-repeats'
+import { after, atMost, below, fail, none, range, sleep, topic } from '../helpers'
+import { createPod, inPod, launch, startPod, stop } from '../pods'
 import { type Script, type Scripts, withoutStock } from '../script'
-import type { Setup, Testbed } from '../testbed'
+import type { Setup } from '../testbed'
 
 const atEnd = 'a partition without an offset starts at its end'
 const skips = { lost: atEnd, skipped: atEnd }
-const none = (ours: number) => ours === 0
-const inPod = ({ process }: Service, call: () => unknown) => new Promise(done => process.run(() => done(call())))
-const stop = (pod: Service) => inPod(pod, () => pod.consumer.disconnect())
-async function launch(sim: Testbed, pod: Service, run: RunOptions) {
-  let hasStarted = false
-  void sim.spawn(pod, run, pod.name).then(() => (hasStarted = true))
-  await sim.until(() => hasStarted, 200_000)
-  return pod
-}
-const create = (sim: Testbed, options?: ServiceOptions) =>
-  sim.service({ fromBeginning: false, ...options }, rebalanceEvents)
-const start = (sim: Testbed, run: RunOptions = {}, options?: ServiceOptions) => launch(sim, create(sim, options), run)
 const plain: Setup = { assigner: 'sticky' }
 
 /** One fetch brings records of all partitions. One of them is paused before its first commit, and a round follows. */
@@ -31,7 +20,7 @@ const plainKeeps: Script = async testbed => {
     setTimeout(pause(), 30_000)
     return fail('the downstream is busy')
   }
-  const pod = await start(sim, { eachMessage }, { defaultLoop: true })
+  const pod = await startPod(sim, { eachMessage }, { defaultLoop: true })
   await sleep(8000)
   pod.consumer.pause([{ topic }])
   await sleep(6000)
@@ -61,7 +50,7 @@ const plainIdlePod: Script = async testbed => {
 /** The topic grows, is recreated with its first size, and grows again. */
 const growsAgain: Script = async testbed => {
   const sim = testbed({ partitions: 2 })
-  await start(sim, {}, { metadataMaxAge: 20_000 })
+  await startPod(sim, {}, { metadataMaxAge: 20_000 })
   await sleep(10_000).then(() => sim.createTopic(topic, 4))
   await sleep(40_000).then(() => [2, 3].map(id => sim.send(id)))
   await sleep(10_000)
@@ -84,7 +73,11 @@ const flushFails: Script = async testbed => {
     const buffer: number[] = []
     const onPartitionsRevoked = () => (isDown ? fail('the store is down') : buffer.map(offset => stored.add(offset)))
     const eachMessage: EachMessage = ({ message }) => void buffer.push(Number(message.offset))
-    return start(sim, { autoCommit: false, eachMessage }, { metadataMaxAge: 20_000, assignor: { onPartitionsRevoked } })
+    return startPod(
+      sim,
+      { autoCommit: false, eachMessage },
+      { metadataMaxAge: 20_000, assignor: { onPartitionsRevoked } },
+    )
   }
   const pods = [await go(false), await go(true)]
   await sleep(10_000).then(() => sim.createTopic(topic, 2))
@@ -96,8 +89,8 @@ const flushFails: Script = async testbed => {
 
 /** The topic of a live view grows twice, 12 minutes apart. Partitions move before and after the second growth. */
 const growsTwice: Script = async testbed => {
-  const sim = testbed({ partitions: 3, breaks: skips })
-  const go = () => start(sim, { autoCommit: false })
+  const sim = testbed({ partitions: 3, breaks: { ...skips, ...readsAddedAgain } })
+  const go = () => startPod(sim, { autoCommit: false })
   const visit = async () => {
     const pod = await go()
     await sleep(60_000).then(() => stop(pod))
@@ -107,34 +100,38 @@ const growsTwice: Script = async testbed => {
   const end = sim.stream(2000, 5)
   await sleep(360_000).then(visit)
   await sleep(300_000).then(() => sim.createTopic(topic, 13))
-  await sleep(720_000).then(visit)
+  await sleep(720_000)
+  sim.handled.length = 0
+  const oldest = Math.min(...sim.cluster.partitions.slice(0, 12).map(({ end }) => end)) - 10
+  await visit()
   await sleep(30_000).then(end)
-  sim.expect({ duplicates: 0 })
+  sim.check('repeated', sim.handled.filter(each => each.partition < 12 && each.offset < oldest).length, 0)
 }
 
 /** A live view's pod is replaced, `minutes` after a growth. A call of onPartitionsAssigned would take long by then. */
 const stopsAfterGrowth = (
   minutes: number,
-  stopMs: number,
+  repeats: boolean,
   { isStatic = false, assigner = 'cooperative' as 'cooperative' | 'sticky' } = {},
 ) =>
   withoutStock(async testbed => {
-    const sim = testbed({ partitions: 3, breaks: skips, assigner })
+    const sim = testbed({ partitions: 3, breaks: { ...skips, ...(repeats && readsAddedAgain) }, assigner })
     let isStopping = false
     const go = (i: number) => {
       const onPartitionsAssigned = () => (isStopping && i === 1 ? sleep(20_000) : undefined)
       const assignor = { onPartitionsAssigned, ...(isStatic && { groupInstanceId: `pod-${i}` }) }
-      return start(sim, { autoCommit: false }, { metadataMaxAge: 20_000, assignor })
+      return startPod(sim, { autoCommit: false }, { metadataMaxAge: 20_000, assignor })
     }
     const pods = await Promise.all(range(2).map(go))
     await sleep(20_000).then(() => sim.createTopic(topic, 8))
     await sleep(50_000).then(() => sim.fill(10))
     await sleep(minutes * 60_000)
     isStopping = true
-    sim.check('stopMs', await sim.time(stop(pods[1]!)), below(stopMs))
+    sim.check('stopMs', await sim.time(stop(pods[1]!)), below(100))
     isStopping = false
     await go(1).then(() => sleep(20_000))
-    sim.expect({ duplicates: 0, unhandled: 0 })
+    expectRepeatsOfAdded(sim, 3, repeats ? 3 : 1)
+    sim.expect({ unhandled: 0 })
   })
 
 /** One pod stops, and the other takes over with an open transaction. That one leaves just as the first returns. */
@@ -144,13 +141,13 @@ const othersTransaction: Script = async testbed => {
   let isBack = false
   let again = 0
   const run: RunOptions = { autoCommit: false, eachMessage: () => void (isBack && again++) }
-  const b = create(sim)
+  const b = createPod(sim)
   let transaction: Transaction | undefined
   const eachMessage: EachMessage = async payload => {
     transaction ??= await (await b.producer()).transaction()
     await transaction.sendOffsets({ consumerGroupId: 'group', topics: [{ topic, partitions: [after(payload)] }] })
   }
-  const [a] = await Promise.all([start(sim, run), launch(sim, b, { autoCommit: false, eachMessage })])
+  const [a] = await Promise.all([startPod(sim, run), launch(sim, b, { autoCommit: false, eachMessage })])
   await sleep(10_000).then(() => sim.fill(10))
   await sleep(6000).then(() => inPod(a, () => a.consumer.stop()))
   await sleep(15_000)
@@ -164,10 +161,10 @@ const othersTransaction: Script = async testbed => {
 
 /** `eachBatch` takes `msOf` each record under `Promise.all()`. Its partitions are revoked before any ends out of order. */
 const inParallel =
-  (msOf: (offset: number) => number, duplicates: Expected = none): Script =>
+  (msOf: (offset: number) => number): Script =>
   async testbed => {
     const why = 'the handler resolves a lower offset after a higher one'
-    const breaks = { commitWentBack: why, ...(duplicates !== none && { repeatedWithoutCause: why }) }
+    const breaks = { commitWentBack: why }
     const sim = testbed({ partitions: 6, records: 100, breaks })
     const eachBatch: EachBatch = async ({ batch, heartbeat, resolveOffset }) => {
       const timer = setInterval(() => heartbeat().catch(() => {}), 500)
@@ -178,11 +175,11 @@ const inParallel =
       })
       await Promise.all(work).finally(() => clearInterval(timer))
     }
-    const go = () => start(sim, { eachBatch, partitionsConsumedConcurrently: 6 }, { fromBeginning: true })
+    const go = () => startPod(sim, { eachBatch, partitionsConsumedConcurrently: 6 }, { fromBeginning: true })
     await go()
     await sleep(500).then(go)
     await sleep(60_000)
-    sim.expect({ unhandled: none, duplicates })
+    sim.expect({ unhandled: none, duplicates: none })
   }
 
 const manyWorkersCommitEachRecord: Script = async testbed => {
@@ -199,22 +196,18 @@ export default {
   'rare: a recreated topic grows as its predecessor did': growsAgain,
   'rare: an added partition stays new if onPartitionsRevoked fails': flushFails,
   'rare: a second growth does not repeat the partitions of the first': growsTwice,
-  'rare: an eager member calls no onPartitionsAssigned in its last round': stopsAfterGrowth(1, 2000, {
+  'rare: just after a growth, an eager member stops at once': stopsAfterGrowth(1, true, {
     assigner: 'sticky',
   }),
-  'rare: long after a growth, a stop needs no last round': stopsAfterGrowth(20, 100),
-  'rare: a static member that gets an old assignment back repeats nothing': stopsAfterGrowth(20, 2000, {
+  'rare: long after a growth, a move repeats nothing': stopsAfterGrowth(20, false),
+  'rare: a static member that gets an old assignment back repeats its added partitions': stopsAfterGrowth(20, true, {
     isStatic: true,
   }),
   "rare: a pod that is alone after its restart waits for the other's transaction": othersTransaction,
   'rare: eachBatch resolves its first record after the revocation': inParallel(
     offset => 4000 + ((offset * 37 + 50) % 100) * 50,
   ),
-  // Resolving the whole batch if each record was resolved would lose the records that a stopping pool skips and resolves.
-  'rare: eachBatch repeats records if it is interrupted while it is still in order': inParallel(
-    offset => 4000 + ((offset * 37) % 100) * 50,
-    ours => ours <= 300,
-  ),
+  'rare: eachBatch is interrupted while it is still in order': inParallel(offset => 4000 + ((offset * 37) % 100) * 50),
   'rare: eachBatch resolves most records in order': inParallel(offset => (offset % 10 === 5 ? 7000 - offset : 200)),
   'rare: twenty workers with a threshold of 1 are as quick as with stock': manyWorkersCommitEachRecord,
 } satisfies Scripts
