@@ -181,7 +181,8 @@ test.each([
 })
 
 test.each<[string, (setting: Setting) => unknown, number]>([
-  ['gives its memory to one that has no records', () => {}, 0],
+  ['gives its memory to a backlog that has no records', () => {}, 0],
+  ['keeps its records beside one that keeps up', ({ b }) => b.cursor.backlogSeen(false), 500],
   ['keeps its records while its handler runs', ({ a, occupy }) => occupy(a), 500],
   ['keeps its records if nobody lacks any', ({ b }) => b.cursor.recordsFetched(records(0, 1)), 500],
   ['keeps its records while there is room', ({ c }) => c.cursor.bufferEvicted(), 500],
@@ -189,6 +190,7 @@ test.each<[string, (setting: Setting) => unknown, number]>([
   const setting = start()
   const { a, b, c, paused, passes } = setting
   for (const { cursor } of [a, c]) cursor.recordsFetched(records(0, 50))
+  b.cursor.backlogSeen(true)
   paused.add(0).add(3)
   change(setting)
   setting.update(a, b, c, setting.assign(3))
@@ -284,12 +286,13 @@ test('a retry is fetched before a backlog, which does not wait if the retry find
   expect(requests.map(({ ids }) => ids)).toEqual([[0], [1]])
 })
 
-test('a throttled consumer asks for less, and sends no short poll until it has recovered', async () => {
+test('a throttled consumer with a backlog asks for less, and sends no short poll until it has recovered', async () => {
   const { a, b, update, requests } = start()
   const askedAfter = async (throttleMs: number) => {
     await pass(5000)
     await requests.at(-1)!.throttle(throttleMs)
     const { length } = requests
+    a.cursor.bufferOutdated()
     update(a)
     update(a, b)
     return requests.slice(length).map(({ maxBytes }) => maxBytes)

@@ -103,10 +103,14 @@ export class BrokerFetcher {
   private early = { count: 0, pausedUntil: 0 }
   /**
    * The part of `maxBytes` that a Fetch asks for. A broker refuses a whole response that would exceed the client's quota,
-   * so small ones use the quota best. Until the part has grown back to 1, there are no short polls: they would get
-   * through, and leave nothing for the partitions of the main connection.
+   * so small ones use the quota best.
    */
   private quotaShare = 1
+  /**
+   * Whether the latest long poll was sent with a backlog and a part below 1. It then waits only briefly, and there are no
+   * short polls beside it: they would get through, and leave nothing for the partitions of the main connection.
+   */
+  private isRationed = false
   private rotatesSessions = false
   private isClosed = false
 
@@ -201,7 +205,7 @@ export class BrokerFetcher {
   }
 
   private get mayPollShort(): boolean {
-    return !this.second.isBusy && this.quotaShare === 1
+    return !this.second.isBusy && !this.isRationed
   }
 
   private canSendOrWake(): boolean {
@@ -228,7 +232,9 @@ export class BrokerFetcher {
     const hasQuiet = this.quiet.size > 0
     const { inFlight, recordBatchBytes, isUrgent } = this
     const budget = fetchBudget(service, { states, hasQuiet, wanted, isUrgent, inFlight, recordBatchBytes, idleWorkers })
-    if (budget.isFull && (hasQuiet || wanted.some(({ buffer }) => buffer.isEmpty))) this.makeRoom(states)
+    // A partition that keeps up needs little room. If it made room too, each short pause would cost a whole buffer.
+    const needsRoom = ({ buffer }: PartitionState) => buffer.isEmpty && (buffer.mayHaveBacklog || !budget.takesQuiet)
+    if (budget.isFull && ((hasQuiet && !budget.takesQuiet) || wanted.some(needsRoom))) this.makeRoom(states)
     if (this.awaitsOtherStartsOrWake(wanted)) return null
     // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
@@ -275,9 +281,11 @@ export class BrokerFetcher {
     if (!this.isNeededOrWake(due, demand, demand.takesQuiet && this.quiet.size > 0)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
+    this.isRationed = this.quotaShare < 1 && wanted.some(({ buffer }) => buffer.mayHaveBacklog)
     // Shorten the wait if other partitions may need this connection soon. That is so if this Fetch leaves partitions
     // out while no short poll can be sent, or if the start offsets of further partitions are being looked up.
-    if (!this.mayPollShort && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
+    const leavesOut = second.isBusy && due.length < wanted.length && minBytes <= 1
+    if (this.isRationed || leavesOut) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
     this.run.inBackground(() => this.fetch(main, due, this.quiet, demand, waitMs))

@@ -56,7 +56,9 @@ export function fetchBudget<State extends Buffered>(
   // get less than `maxBytes` together. A broker even passes over a partition whose limit is below its next one.
   const fedAtOnce = Math.min(concurrency, states.filter(({ buffer }) => buffer.mayHaveBacklog).length)
   const share = Math.ceil(limit / fedAtOnce / (recordBatchBytes || 1)) * (recordBatchBytes || 1)
-  const batchBytes = fedAtOnce > 1 ? Math.min(maxBytesPerPartition, share) : maxBytesPerPartition
+  // A handler that leaves records unresolved may need a whole batch to resolve any.
+  const isShared = fedAtOnce > 1 && !states.some(({ resolvesInPart }) => resolvesInPart)
+  const batchBytes = isShared ? Math.min(maxBytesPerPartition, share) : maxBytesPerPartition
   const unit = Math.max(Math.min(batchBytes, limit), recordBatchBytes, 1)
   const expected =
     inFlight.backlogs && Math.max(Math.min(inFlight.maxBytes, inFlight.backlogs * unit), recordBatchBytes)
