@@ -8,6 +8,7 @@ import type { PartitionState } from '../partition-state'
 import type { Seeks } from '../positions/seeks'
 import type { BatchSummary } from '../service'
 import type { RunState, Turn } from '../state'
+import { ResolvedRecords } from './resolved-records'
 
 /** After this time, a partition handled by `eachMessage` gives up its worker if others are waiting for one. */
 export const turnMs = 100
@@ -36,13 +37,14 @@ export class HandlerTurn implements Turn {
    */
   wasInterrupted = false
   /**
-   * True once `isRunning()`, `isStale()` or `heartbeat()` has signalled the handler to return early. The handler may
+   * True once `isRunning()` or `isStale()` has signalled the handler to return early. The handler may
    * then have skipped records, so `eachBatchAutoResolve` does not resolve its batch.
    */
   private wasToldToReturn = false
+  /** True once `heartbeat()` has rejected after the handler had resolved an offset. It may have stopped there. */
+  private mayHaveStopped = false
   private hasResolved = false
-  /** True once the handler has resolved a record that is neither the next nor the last, as under `Promise.all()`. */
-  private isOutOfOrder = false
+  private resolved: ResolvedRecords | undefined
   private revokedAt: number | undefined
   private yieldedAt = this.progressAt
   /** True if the event loop has run since `yieldedAt`, because the handler awaits I/O. It then needs no yield. */
@@ -117,7 +119,7 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const { cursor } = state
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
-    let resolved = 0
+    const resolved = (this.resolved = new ResolvedRecords(batch.messages))
     state.committed.delivering(cursor.knownPosition, afterLast)
     await run.service.eachBatch!({
       batch,
@@ -125,7 +127,7 @@ export class HandlerTurn implements Turn {
       pause,
       resolveOffset: (offset: unknown) => {
         const next = offsetOf({ offset }) + 1n
-        this.isOutOfOrder ||= next < afterLast && String(offset) !== batch.messages[resolved++]?.offset
+        resolved.add(next - 1n)
         // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves
         // the control records that follow it.
         this.resolve(next >= afterLast && next < rest.nextOffset ? rest.nextOffset : next)
@@ -137,7 +139,8 @@ export class HandlerTurn implements Turn {
       // batch but resolve its last offset anyway. Committing that offset would lose the skipped records.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
     })
-    if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
+    const isFinished = !this.wasToldToReturn && (!this.mayHaveStopped || resolved.isWholeBatch)
+    if (run.service.eachBatchAutoResolve && isFinished) commits.resolve(state, rest.nextOffset)
     run.handledAt = now()
     state.buffer.closeBatch()
     // Fetch unresolved records again instead of reusing them. The handler may have modified the message objects, or may
@@ -189,7 +192,7 @@ export class HandlerTurn implements Turn {
     // A handler may catch the error below and return normally. If it has resolved offsets, it has probably stopped
     // early, so the rest of its batch must not be auto-resolved. If it has resolved none, it probably calls
     // `heartbeat()` from a timer, ignores the error, and finishes the batch.
-    this.tellToReturn(this.hasResolved)
+    this.mayHaveStopped ||= this.hasResolved
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
   }
@@ -220,7 +223,7 @@ export class HandlerTurn implements Turn {
    *   too.
    * - If the consumer is stopping: `graceMs` after the stop, but only if the group has rebalanced. Otherwise the
    *   handler may finish, as in kafkajs.
-   * - If the partition is being revoked and the handler has resolved no offset, or some out of order: only in an
+   * - If the partition is being revoked and the handler has resolved no offset, or has left gaps: only in an
    *   eager rebalance, where the whole group waits, and then after `graceMs`. An interruption would waste its work.
    * - If the partition is being revoked and the handler has resolved offsets: after `graceMs`, which is the time to
    *   commit them. If they are committed already, or `autoCommit` is on, at once.
@@ -232,7 +235,7 @@ export class HandlerTurn implements Turn {
     const hasRebalanced = membership.syncedAt > stoppedAt || partition.phase === 'draining'
     if (hasRebalanced && this.progressAt - stoppedAt >= graceMs) return true
     if (partition.phase !== 'draining') return partition.phase === 'gone'
-    if (!this.hasResolved || this.isOutOfOrder) return now() - membership.revokedAllAt >= graceMs
+    if (!this.hasResolved || this.resolved?.hasGaps) return now() - membership.revokedAllAt >= graceMs
     if (this.run.service.autoCommit) return true
     this.revokedAt ??= now()
     return cursor.position === this.commits.committedOffset(this.state) || now() - this.revokedAt >= graceMs
