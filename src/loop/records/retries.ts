@@ -8,6 +8,9 @@ import type { RunState } from './state'
 
 export type RetryRank = 'first' | 'last' | undefined
 
+/** A call that takes this long to fail has probably run into a timeout, and so may its retry. */
+export const slowFailureMs = 1000
+
 /**
  * A series of consecutive errors of one partition's handler, or of its `onPartitionsAssigned`. kafkajs' retrier counts
  * the errors and sets the delays between the attempts.
@@ -19,6 +22,8 @@ class Streak {
   dueAt = 0
   /** True once kafkajs' retrier has given up; see `postpone()`. */
   isPostponed = false
+  /** Whether the latest error came after `slowFailureMs`. */
+  isSlow = false
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven = false
   /**
@@ -81,7 +86,9 @@ export class Retries {
       streak.error = error
       streak.failedAt = now()
     } else this.beginStreak(state, error)
-    if (streak && error === thrown) this.streaks.get(state)!.repeated = { position: state.cursor.position }
+    const current = this.streaks.get(state)!
+    current.isSlow = now() - (this.run.turns.get(state.name)?.startedAt ?? now()) >= slowFailureMs
+    if (streak && error === thrown) current.repeated = { position: state.cursor.position }
   }
 
   /** Like `failed()`, for an error of `onPartitionsAssigned`. Resolves when the callback may be called again. */
@@ -193,11 +200,12 @@ export class Retries {
   /**
    * Whether the partition's retry goes before or after the other partitions; undefined if it has not failed. The
    * retrier's own attempts go first, so that a passing error causes no stall in a backlog. The postponed ones go last,
-   * as each retry does in kafkajs, so that a consumer outlasts the same outages.
+   * as each retry does in kafkajs, so that a consumer outlasts the same outages. So do those after a slow failure,
+   * which would take the workers' time from the other partitions.
    */
   rankOf(state: PartitionState): RetryRank {
     const streak = this.streaks.get(state)
-    return streak && (streak.isPostponed ? 'last' : 'first')
+    return streak && (streak.isPostponed || streak.isSlow ? 'last' : 'first')
   }
 
   /** The opposite of `mayAttemptOrWake()`, for an observer, which must not wake the consume loop. */

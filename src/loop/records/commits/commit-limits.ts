@@ -42,6 +42,11 @@ export class CommitLimits {
     return false
   }
 
+  /** Whether the partition has to wait for its own commit. A worker that took it would have to give it up at once. */
+  holdsBackOrWake(state: PartitionState): boolean {
+    return Boolean(this.queue.latest(state.name)) && !this.allowRecordsOrWake(state)
+  }
+
   /** In kafkajs, each worker waits for its own commit, and the others go on. So each pending partition stands for one. */
   private hasWorkerLeft(own: PartitionState | undefined): boolean {
     const { queue, run } = this

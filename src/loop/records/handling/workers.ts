@@ -53,7 +53,9 @@ export class Workers {
     }
     // Records that were handled in mid-batch wait for the commit of a later turn. If a worker stays idle, as after a
     // `pause()` between two turns, that turn may not come for a long time.
-    if (run.service.autoCommit && run.idleWorkers > 0 && this.batchesSinceCommit > 0) this.autoCommit()
+    // A worker that only waits at the threshold goes on with the next response.
+    const isIdle = run.idleWorkers > 0 && (waiting.isEmpty || !limits.areReached)
+    if (run.service.autoCommit && isIdle && this.batchesSinceCommit > 0) this.autoCommit()
     // After a jump of the wall clock, the session may only seem to have expired (`Membership.hasLease`). Send a
     // heartbeat now to find out, so that the waiting partitions can go on.
     if (run.idleWorkers > 0 && !waiting.isEmpty && run.membership.isHeartbeatLate)
@@ -69,6 +71,7 @@ export class Workers {
   private isReadyOrWake(state: PartitionState): boolean {
     const { run } = this
     if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
+    if (this.commits.limits.holdsBackOrWake(state)) return false
     return !state.cursor.lookup && run.isWantedOrWake(state) && this.retries.mayAttemptOrWake(state)
   }
 
