@@ -125,6 +125,37 @@ describe('SASL mechanisms (needs Java and OpenSSL)', () => {
     expect({ lines, joins: answered.SyncGroup }).toEqual({ lines: [], joins: 1 })
   })
 
+  test('oauthbearer: connect() rejects if the broker refuses the token', async () => {
+    const client = clientOf({ mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: token(-300) }) })
+    const consumer = client.consumer({ groupId: 'expired', partitionAssigners: partitionAssigners() })
+    await expect(consumer.connect()).rejects.toThrow(/OAUTHBEARER.*invalid_token/)
+    await consumer.disconnect()
+  })
+
+  test('oauthbearer: a consumer whose tokens are refused from now on says so, and crashes', async () => {
+    let [validSeconds, crash] = [3600, '']
+    const oauthBearerProvider = async () => ({ value: token(validSeconds) })
+    const lines: string[] = []
+    const [assignor] = partitionAssigners()
+    const consumer = clientOf({ mechanism: 'oauthbearer', oauthBearerProvider }, lines).consumer({
+      groupId: 'expiring',
+      partitionAssigners: [assignor!],
+    })
+    consumer.on(consumer.events.CRASH, ({ payload }) => (crash = payload.error.message))
+    try {
+      await consumer.connect()
+      await consumer.subscribe({ topics: ['large'] })
+      await consumer.run({ eachMessage: async () => {} })
+      validSeconds = -300
+      await until('refused credentials', () => assignor!.status().credentialsRefused)
+      await until('a crash', () => crash, { timeoutMs: 90_000 })
+    } finally {
+      await consumer.disconnect()
+    }
+    expect(crash).toContain('invalid_token')
+    expect(lines).toContainEqual(expect.stringContaining('Authentication fails on new connections'))
+  })
+
   test.each(names)('%s: with wrong credentials, connect() rejects as with stock', async name => {
     async function errorOf(options: object) {
       const client = clientOf(mechanisms[name]!(false))

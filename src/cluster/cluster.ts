@@ -232,8 +232,7 @@ export class Cluster extends KnownTopics {
 
   update({ brokers, topicMetadata }: MetadataResponse, { hasAllTopics = true, mayBeOld = false } = {}): void {
     if (hasAllTopics) this.updatedAt = now()
-    // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
-    if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
+    this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
     this.closeUnlisted()
     this.updateTopics(topicMetadata, mayBeOld)
     this.listener?.refreshed()

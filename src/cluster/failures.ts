@@ -26,12 +26,12 @@ export const maxBackoffMs = 1000
  */
 const rules: readonly (readonly [RegExp, FailureKind])[] = [
   [
-    /_AUTHORIZATION_FAILED|SASL_AUTHENTICATION_FAILED|UNSUPPORTED_SASL_MECHANISM|KafkaJSSASLAuthenticationError/,
+    /_AUTHORIZATION_FAILED|SASL_AUTHENTICATION_FAILED|ILLEGAL_SASL_STATE|UNSUPPORTED_SASL_MECHANISM|KafkaJSSASLAuthenticationError/,
     'denied',
   ],
   // Node's TLS error codes for a certificate that the client or the broker rejects.
   [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\w*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
-  [/KafkaJS(Connection|RequestTimeout|LockTimeout)|ILLEGAL_SASL_STATE/, 'unreachable'],
+  [/KafkaJS(Connection|RequestTimeout|LockTimeout)/, 'unreachable'],
   // kafkajs marks this error as retriable, but a damaged log does not heal. kafkajs' retrier still gives it some retries.
   [/\bCORRUPT_MESSAGE\b/, 'fatal'],
   // The process is out of file descriptors or memory. kafkajs then fails to load the code of a request on first use.

@@ -53,4 +53,7 @@ function isDown(consumer: Consumer): boolean {
 
 /** Positive if `a` is worse than `b`. */
 const compare = (a: ConsumerStatus, b: ConsumerStatus): number =>
-  Number(b.healthy) - Number(a.healthy) || a.stalledMs - b.stalledMs || Number(b.ready) - Number(a.ready)
+  Number(b.healthy) - Number(a.healthy) ||
+  a.stalledMs - b.stalledMs ||
+  Number(b.ready) - Number(a.ready) ||
+  Number(a.credentialsRefused) - Number(b.credentialsRefused)

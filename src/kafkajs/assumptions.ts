@@ -18,7 +18,7 @@ const assumptions = {
       'errors.KafkaJSConnectionError',
       'errors.KafkaJSConnectionClosedError',
     ],
-    ...['errors.KafkaJSRequestTimeoutError', 'errors.KafkaJSServerDoesNotSupportApiKey'],
+    ...['errors.KafkaJSRequestTimeoutError', 'errors.KafkaJSLockTimeout', 'errors.KafkaJSServerDoesNotSupportApiKey'],
   ],
   batch: ['firstOffset', 'lastOffset', 'messages', 'messagesWithinOffset', 'rawMessages'],
   cluster: [
@@ -31,7 +31,7 @@ const assumptions = {
     ...['connectionTimeout', 'reauthenticationThreshold', 'requestQueue.instrumentationEmitter'],
     ...['requestQueue.requestTimeout', 'requestQueue.enforceRequestTimeout', 'requestQueue.maxInFlightRequests'],
   ],
-  broker: ['allowAutoTopicCreation'],
+  broker: ['allowAutoTopicCreation', 'authenticationTimeout'],
   runner: [
     ...['start', 'stop', 'commitOffsets', 'onCrash', 'retrier', 'logger.error'],
     ...['instrumentationEmitter.emit', 'instrumentationEmitter.emitter.listenerCount'],

@@ -1,18 +1,23 @@
 import { Cluster } from '../cluster/cluster'
 import { errorCodes } from '../cluster/codes'
 import type { Request } from '../cluster/connection'
-import { typeOf } from '../cluster/failures'
+import { kindOf, typeOf } from '../cluster/failures'
 import type { Broker } from '../cluster/requests'
 import type { KafkaJSCluster } from '../kafkajs/internals'
 import { guardLogger } from '../kafkajs/loggers'
 import { metadataMaxAgeOf } from '../kafkajs/settings'
 import { wrap } from '../kafkajs/steps'
+import { whileOverdue } from '../support/alarm'
 import { now } from '../support/timing'
 import type { Coordinator } from './group/coordinator'
 import type { RunSupervisor } from './run/supervisor'
 import type { Sockets } from './sockets/connection'
 
 const seedFailure = 'Failed to connect to seed broker, trying another broker from the list: '
+
+const checkEveryMs = 250
+
+const isMute = (error: Error) => error.name === 'KafkaJSRequestTimeoutError' && error.message.includes('ApiVersions')
 
 type Answered = 'connect' | 'metadata' | 'refreshMetadata' | 'refreshMetadataIfNecessary' | 'findGroupCoordinator'
 
@@ -26,6 +31,7 @@ export class ClusterCalls {
   /** The topics of each `subscribe()` in progress. Two calls may name the same topic. */
   private readonly subscribing = new Set<readonly string[]>()
   private loadedAt = 0
+  private attemptedAt = 0
   private inProgress = 0
   private isDisconnected = false
   private isWithdrawn = false
@@ -111,17 +117,32 @@ export class ClusterCalls {
   private async connect(): Promise<unknown> {
     if (this.sockets.connected) return
     const share = () => (this.connecting ??= this.retrying(async () => {}).finally(() => (this.connecting = undefined)))
-    return this.connecting ? this.connecting.catch(share) : share()
+    return this.connecting ? this.unlessOverdue(this.connecting.catch(share)) : share()
+  }
+
+  /** kafkajs applies `authenticationTimeout` only to a call that waits for another's sign-in. A run has its own limit. */
+  private unlessOverdue(connecting: Promise<unknown>): Promise<unknown> {
+    const { client } = this.sockets
+    return new Promise((resolve, reject) => {
+      const check = () => {
+        const { broker, connectionTimeout, authenticationTimeout } = client.latest ?? {}
+        if (this.supervisor.live || !(now() - this.attemptedAt > 2 * connectionTimeout! + authenticationTimeout!))
+          return
+        reject(new client.modules.errors.KafkaJSLockTimeout(`Timeout while waiting to connect to broker ${broker}`, {}))
+      }
+      connecting.then(resolve, reject)
+      whileOverdue(connecting, checkEveryMs, check).catch(reject)
+    })
   }
 
   private ask<Response>(request: Request<Response>): Promise<Response> {
     return this.track(() => this.connect().then(() => this.retrying(request)))
   }
 
-  /** Sends a request to a broker that is known to be up, or else to the next bootstrap broker. */
   private retrying<Response>(request: Request<Response>): Promise<Response> {
+    const mute = new Set<string>()
     return this.stock.brokerPool.retrier((bail, retryCount, retryTime) =>
-      this.cluster.send(this.sockets.connected?.address ?? null, request).catch(error => {
+      this.send(request).catch(async error => {
         // kafkajs reads the option `brokers` before its retries begin. In a run, `ServiceFunctions` has such errors retried.
         if (retryCount === 0 && /^Failed to connect: ("config\.)?broker/.test(error?.message))
           return bail(error) as never
@@ -130,10 +151,32 @@ export class ClusterCalls {
           this.stock.brokerPool.logger?.error(prefix + error?.message, { retryCount, retryTime })
         // Retries after a `disconnect()` would keep the process from exiting.
         const isUnwanted = this.isDisconnected && !this.isWithdrawn && retryCount > 0
-        if (error?.retriable && typeOf(error) !== 'UNKNOWN_TOPIC_OR_PARTITION' && !isUnwanted) throw error
+        const isRetriable = error?.retriable && typeOf(error) !== 'UNKNOWN_TOPIC_OR_PARTITION' && !isUnwanted
+        if (isRetriable && !(isMute(error) && (await this.hasOnlyMuteSeeds(mute.add(error.broker))))) throw error
         return bail(error) as never
       }),
     )
+  }
+
+  /** Asks a broker to which a socket is open. Otherwise asks the next bootstrap broker, and then the known ones. */
+  private send<Response>(request: Request<Response>): Promise<Response> {
+    const { connected } = this.sockets
+    const known = connected ? [] : (this.stock.brokerPool.metadata?.brokers ?? [])
+    this.attemptedAt = now()
+    return known.reduce(
+      (earlier, address) =>
+        earlier.catch(error =>
+          kindOf(error) === 'unreachable' ? this.cluster.send(address, request) : Promise.reject(error),
+        ),
+      this.cluster.send(connected?.address ?? null, request),
+    )
+  }
+
+  /** Without SASL, kafkajs' start fails at the first timeout of a port that accepts connections and never answers. */
+  private async hasOnlyMuteSeeds(mute: ReadonlySet<string>): Promise<boolean> {
+    const { client } = this.sockets
+    client.seed = await client.configOf(null)
+    return !client.seed.sasl && mute.has(client.seed.broker)
   }
 
   private get hasTopics(): boolean {

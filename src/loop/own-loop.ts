@@ -25,6 +25,7 @@ export type Unfit = { readonly reason: 'internals'; readonly missing: string }
 
 /** Runs a consumer with this package's member and consume loop, in place of those of kafkajs. */
 export class OwnLoop {
+  private readonly client: Client
   private readonly group: Group
   private readonly health: Health
   private readonly supervisor: RunSupervisor
@@ -42,7 +43,8 @@ export class OwnLoop {
   ) {
     const sessionMs = () => this.supervisor.latest?.membership.sessionMs ?? 0
     const isRunning = () => this.supervisor.live !== null
-    const sockets = new Sockets(new Client(cluster, sessionMs, inBackground, isRunning, reporter))
+    this.client = new Client(cluster, sessionMs, inBackground, isRunning, reporter)
+    const sockets = new Sockets(this.client)
     const brokers = new Cluster(sockets.connect, metadataMaxAgeOf(cluster))
     this.group = createGroup(brokers, reporter, inBackground, readable)
     this.health = new Health(this.group, () => this.supervisor.shouldRun)
@@ -66,7 +68,8 @@ export class OwnLoop {
   }
 
   status(): ConsumerStatus {
-    const status = this.health.status()
+    const credentialsRefused = this.supervisor.shouldRun && this.client.areCredentialsRefused
+    const status = { ...this.health.status(), credentialsRefused }
     const { assignedCalls, partitions } = this.group
     const overdue = status.healthy && assignedCalls.describeOverdue(namesOf(listOf(partitions.assigned)))
     return overdue ? { ...status, reason: overdue } : status

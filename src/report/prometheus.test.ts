@@ -14,6 +14,18 @@ test("in prom-client's cluster mode, the longest stall is that of one worker", a
   expect(await merged.metrics()).toContain('kafka_consumer_longest_stall_seconds{group_id="g",client_id="c"} 20\n')
 })
 
+test('a gauge shows refused credentials, until the consumer is stopped', async () => {
+  const registry = new client.Registry()
+  const statuses = [false, true, null].map(is =>
+    is === null ? is : { state: 'consuming', stalledMs: 0, credentialsRefused: is },
+  )
+  prometheusMetrics({ client, registry }).started!({}, { group_id: 'g', client_id: 'c' }, () => statuses[0]!)
+  const values = []
+  for (; statuses.length > 0; statuses.shift())
+    values.push((await registry.getSingleMetric('kafka_consumer_credentials_refused')!.get()).values[0]!.value)
+  expect(values).toEqual([0, 1, 0])
+})
+
 test('with weights, the log line and a gauge give the heaviest load against the mean, while the member leads', async () => {
   const registry = new client.Registry()
   const metrics = prometheusMetrics({ client, registry })

@@ -78,36 +78,44 @@ export function prometheusMetrics(options: PrometheusOptions): RebalanceMetrics 
   return recordingTo(metricsOn(client, registry))
 }
 
+type Status = NonNullable<ReturnType<Parameters<Required<RebalanceMetrics>['started']>[2]>>
+
 interface StartedConsumer {
   readonly labels: ConsumerLabels
-  status(): { state: string; stalledMs: number } | null
+  status(): Status | null
 }
 
-/** The consumers that each gauge of the longest stall reads. Several calls of `prometheusMetrics` can share a gauge. */
+/** The consumers whose status each gauge reads. Several calls of `prometheusMetrics` can share a gauge. */
 const consumersByGauge = new WeakMap<Gauge, Map<object, StartedConsumer>>()
 
 const keyOf = ({ group_id, client_id }: ConsumerLabels) => JSON.stringify([group_id, client_id])
 
-/** Sets the gauge at each scrape. Of consumers with the same labels, the one with the longest stall counts. */
-function collectStalls(this: Gauge): void {
-  const consumers = consumersByGauge.get(this) ?? new Map<object, StartedConsumer>()
-  const longest = new Map<string, number>()
-  for (const [consumer, { labels, status }] of consumers) {
-    const present = status()
-    if (!present) consumers.delete(consumer)
-    const ms = Math.max(present?.stalledMs ?? 0, longest.get(keyOf(labels)) ?? 0)
-    longest.set(keyOf(labels), ms)
-    this.set(labels, ms / 1000)
-  }
-}
+/**
+ * The options of a gauge that is set from `status()` at each scrape. Of consumers with the same labels, the highest value
+ * counts, also in prom-client's cluster mode, where the values of the workers would otherwise be added up.
+ */
+const fromStatus = (figureOf: (status: Status) => number) => ({
+  aggregator: 'max',
+  collect(this: Gauge) {
+    const consumers = consumersByGauge.get(this) ?? new Map<object, StartedConsumer>()
+    const highest = new Map<string, number>()
+    for (const [consumer, { labels, status }] of consumers) {
+      const present = status()
+      if (!present) consumers.delete(consumer)
+      const value = Math.max(present ? figureOf(present) : 0, highest.get(keyOf(labels)) ?? 0)
+      highest.set(keyOf(labels), value)
+      this.set(labels, value)
+    }
+  },
+})
 
 /**
  * Adds a consumer to those that the gauge reads. A new consumer takes the place of those with the same labels that are
  * not running, because an application may replace a crashed consumer without stopping it.
  */
-function watchStalls(gauge: Gauge, consumer: object, started: StartedConsumer): void {
+function watchStatus(gauge: Gauge & { collect?(): void }, consumer: object, started: StartedConsumer): void {
   // This drops the consumers that were stopped, even if the gauge is never scraped.
-  collectStalls.call(gauge)
+  gauge.collect?.()
   const consumers = consumersByGauge.get(gauge) ?? new Map<object, StartedConsumer>()
   for (const [other, { labels, status }] of consumers.has(consumer) ? [] : consumers)
     if (keyOf(labels) === keyOf(started.labels) && status()?.state === 'stopped') consumers.delete(other)
@@ -132,8 +140,14 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       'kafka_consumer_longest_stall_seconds',
       'How long the consumer has been unable to take part in its group, to read a partition or to commit',
       [],
-      // In prom-client's cluster mode, the values of the workers would otherwise be added up.
-      { collect: collectStalls, aggregator: 'max' },
+      fromStatus(({ stalledMs }) => stalledMs / 1000),
+    ),
+    credentialsRefused: metric(
+      client.Gauge,
+      'kafka_consumer_credentials_refused',
+      '1 while brokers refuse the credentials for new connections',
+      [],
+      fromStatus(({ credentialsRefused }) => (credentialsRefused ? 1 : 0)),
     ),
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
     loadRatio: metric(
@@ -199,7 +213,9 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   }
 
   return {
-    started: (consumer, labels, status) => watchStalls(metrics.stall, consumer, { labels, status }),
+    started(consumer, labels, status) {
+      for (const gauge of [metrics.stall, metrics.credentialsRefused]) watchStatus(gauge, consumer, { labels, status })
+    },
     rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves, plan }) {
       startAtZero(labels)
       setAssigned(consumer, labels, assigned)

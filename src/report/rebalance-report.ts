@@ -190,7 +190,11 @@ export interface RebalanceMetrics {
    * metrics. It returns these fields of `assignor.status()`, or null once the application has stopped the consumer.
    * Drop the function then, so that the consumer can be garbage-collected.
    */
-  started?(consumer: object, labels: ConsumerLabels, status: () => { state: string; stalledMs: number } | null): void
+  started?(
+    consumer: object,
+    labels: ConsumerLabels,
+    status: () => { state: string; stalledMs: number; credentialsRefused?: boolean } | null,
+  ): void
   rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void
   /** Called when the consumer has no partitions any more, because it lost its membership, left the group or stopped. */
   ended(consumer: object, labels: ConsumerLabels): void

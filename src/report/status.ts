@@ -37,6 +37,11 @@ export interface ConsumerStatus {
    * For a partition whose handler has failed, the value stands still while the retry makes progress or waits its turn.
    */
   readonly stalledMs: number
+  /**
+   * True while brokers refuse the credentials for new connections. The consumer may still read on its open ones, until
+   * a broker restarts. With a plain assigner it is always false.
+   */
+  readonly credentialsRefused: boolean
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
   /**
@@ -89,6 +94,7 @@ export const notStarted: ConsumerStatus = {
   assigned: Object.freeze(partitionsByTopic([])),
   lastHandledAt: null,
   stalledMs: 0,
+  credentialsRefused: false,
   ready: false,
   healthy: true,
   reason: 'stopped',

@@ -46,3 +46,15 @@ tests:
             exp_annotations: { summary: "A consumer of one-stalls cannot join its group, read a partition or commit" }
           - exp_labels: { severity: critical, group_id: restarts }
             exp_annotations: { summary: "A consumer of restarts cannot join its group, read a partition or commit" }
+  # Credentials that are refused for a few minutes, as in a rotation, raise no alert.
+  - interval: 1m
+    input_series:
+      - { series: 'kafka_consumer_credentials_refused{group_id="expired",client_id="a"}', values: "0x20" }
+      - { series: 'kafka_consumer_credentials_refused{group_id="expired",client_id="b"}', values: "0x4 1x15" }
+      - { series: 'kafka_consumer_credentials_refused{group_id="rotating",client_id="a"}', values: "0x14 1x5" }
+    alert_rule_test:
+      - alertname: ConsumerCredentialsRefused
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group_id: expired }
+            exp_annotations: { summary: The credentials of a consumer of expired no longer open a connection }

@@ -9,6 +9,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: A consumer of {{ $labels.group_id }} cannot join its group, read a partition or commit
+      - alert: ConsumerCredentialsRefused
+        # The consumer may still read on its open connections, but ends when a broker restarts.
+        expr: max by (group_id) (kafka_consumer_credentials_refused) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The credentials of a consumer of {{ $labels.group_id }} no longer open a connection
       - alert: ConsumerCrashes
         expr: |
           sum by (group_id) (

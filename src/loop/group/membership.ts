@@ -125,7 +125,11 @@ export class Membership {
 
   /** False if no heartbeat was acknowledged for a session timeout. A stopping member then skips its last commit. */
   get hasSession(): boolean {
-    return this.group.coordinator.silenceMs <= this.sessionMs
+    return this.sessionLeftMs >= 0
+  }
+
+  get sessionLeftMs(): number {
+    return this.sessionMs - this.group.coordinator.silenceMs
   }
 
   /**

@@ -58,7 +58,7 @@ export class Health {
     this.stalls.outOfGroup({ reason: 'it has crashed', error })
   }
 
-  status(): ConsumerStatus {
+  status(): Omit<ConsumerStatus, 'credentialsRefused'> {
     if (!this.run) return { ...notStarted, loop: 'package' }
     const { membership, records } = this.run
     const [longest] = this.shouldRun() ? this.stalls.longestFirst : []

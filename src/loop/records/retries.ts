@@ -20,7 +20,7 @@ class Streak {
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
   /** The earliest time of the next attempt, by `now()`. */
   dueAt = 0
-  /** True once kafkajs' retrier has given up; see `postpone()`. */
+  /** Whether each attempt waits `maxWaitTimeInMs` longer: see `postpone()` and `mayHaveGivenUp`. */
   isPostponed = false
   /** Whether the latest error came after `slowFailureMs`. */
   isSlow = false
@@ -47,6 +47,11 @@ export class Retries {
   private readonly streaks = new Map<PartitionState, Streak>()
   /** When the latest back-off after a failed request ends. */
   private retryAt = 0
+  /**
+   * The partitions whose latest record has passed only after two errors or more. With quick retries, a handler that gives
+   * up on a record would give up on every record of an outage. So the next record's retries are postponed.
+   */
+  private readonly mayHaveGivenUp = new WeakSet<PartitionState>()
 
   constructor(private readonly run: RunState) {}
 
@@ -117,6 +122,7 @@ export class Retries {
    */
   private beginStreak(state: PartitionState, error: unknown): void {
     const streak = new Streak(error)
+    streak.isPostponed = this.mayHaveGivenUp.has(state)
     this.streaks.set(state, streak)
     let retries = 0
     const attempt: Attempt = retryCount => {
@@ -139,7 +145,6 @@ export class Retries {
     const { run } = this
     streak.isPostponed = true
     for (let i = 0; i < attempts; i++) {
-      streak.dueAt = now() + run.service.fetch.maxWaitTime
       try {
         return await this.attempt(state, streak)
       } catch (error) {
@@ -151,10 +156,18 @@ export class Retries {
   }
 
   private attempt(state: PartitionState, streak: Streak): Promise<void> {
+    if (streak.isPostponed) streak.dueAt = now() + this.run.service.fetch.maxWaitTime
     return new Promise((resolve, reject) => {
       streak.attempt = { resolve, reject }
       this.run.wake(state)
     })
+  }
+
+  /** Called at the end of a turn in which the handler has not failed, or only after `count` records had passed. */
+  passed(state: PartitionState, count: number): void {
+    if (count === 1 && this.streaks.get(state)?.repeated) this.mayHaveGivenUp.add(state)
+    else if (count > 0) this.mayHaveGivenUp.delete(state)
+    this.endStreak(state)
   }
 
   /** Called when the partition's handler has succeeded, or the member has given the partition up. */

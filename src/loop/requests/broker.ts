@@ -1,5 +1,6 @@
 import { errorCodes } from '../../cluster/codes'
-import type { Broker, OffsetsResponse, PartitionResults } from '../../cluster/requests'
+import { retriableError } from '../../cluster/failures'
+import type { Broker, MetadataResponse, OffsetsResponse, PartitionResults } from '../../cluster/requests'
 import type { Modules } from '../../kafkajs/internals'
 import { type Api, type Call, callOf, type Send, type Versions } from './call'
 import { epochEndsApi, epochEndsCall } from './epoch-ends'
@@ -91,8 +92,8 @@ export function brokerOf(line: Line): Broker {
       // Version 9 came with Kafka 2.4. Older brokers report an outdated leader epoch for as long as a reassignment lasts,
       // so that the leader would refuse each Fetch (KAFKA-9212).
       offers(metadataApi) && newest(apiKeys.Metadata) >= 9
-        ? send(metadataCall(topics, allowAutoTopicCreation))
-        : encoded('Metadata', { topics, allowAutoTopicCreation }, { parse: response => response }),
+        ? send({ ...metadataCall(topics, allowAutoTopicCreation), parse: withBrokers })
+        : encoded('Metadata', { topics, allowAutoTopicCreation }, { parse: withBrokers }),
     findGroupCoordinator: groupId => encoded('GroupCoordinator', { groupId, coordinatorType: 0 }),
     joinGroup: request => encoded('JoinGroup', { ...request, groupInstanceId, protocolType: 'consumer' }),
     syncGroup: request => encoded('SyncGroup', { ...request, groupInstanceId }),
@@ -120,6 +121,12 @@ export function brokerOf(line: Line): Broker {
       return send({ api, body, decode: readFetchResponse, parse, waitMs: request.maxWaitTime + networkDelayMs })
     },
   }
+}
+
+/** A broker that has just started names no broker and no topic, without an error. That is no answer. */
+function withBrokers(response: MetadataResponse): MetadataResponse {
+  if (response.brokers.length === 0) throw retriableError('The broker has sent metadata without brokers')
+  return response
 }
 
 /** Version 0 of ListOffsets has a list of `offsets` for each partition. */

@@ -1,4 +1,5 @@
 import { isUnknownMember } from '../../cluster/failures'
+import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
 import { now, timers, within } from '../../support/timing'
 import type { Membership } from '../group/membership'
@@ -9,8 +10,11 @@ import type { RunState } from '../records/state'
 import type { Events } from './events'
 
 /**
- * Emits kafkajs' events REBALANCING and GROUP_JOIN when the member's partitions, id or leadership have changed. The
- * events are not simply emitted before and after each round, because listeners rely on these guarantees of stock
+ * Emits kafkajs' events REBALANCING and GROUP_JOIN when the member's partitions, id or leadership have changed. Services
+ * also rely on them in two other cases: after any round while they have paused a partition, which a listener may resume,
+ * and around a time in which the member's session has run out, and others may have its partitions.
+ *
+ * The events are not simply emitted before and after each round, because listeners rely on these guarantees of stock
  * kafkajs (see also `Rewinds`):
  * - No handler starts between the two events. So a member that keeps consuming emits them back to back.
  * - GROUP_JOIN lists every partition whose handler runs. So a new partition waits for the event, and a revoked
@@ -28,6 +32,11 @@ export class RebalanceEvents {
    * round has not ended yet. GROUP_JOIN is not emitted until that round has ended.
    */
   private awaitsRound = false
+  /** True if no heartbeat was acknowledged for a session timeout. GROUP_JOIN is not emitted until one is. */
+  private isCutOff = false
+  private readonly sessionEnd = new Alarm(() => this.inBackground(() => this.checkSession()))
+  /** True if a round has ended since the last GROUP_JOIN, while the service had paused one of the partitions. */
+  private wasPausedInRound = false
   /** What the last GROUP_JOIN event has reported. */
   private told = { partitions: new Set<Partition>(), memberId: '', isLeader: false }
   /** Pending while the events wait for running handlers to return, or the handlers wait for the events' listeners. */
@@ -50,6 +59,20 @@ export class RebalanceEvents {
   started(): void {
     this.emitGroupJoin()
     this.rewinds.announced(this.told.partitions)
+    this.checkSession()
+  }
+
+  stopped(): void {
+    this.sessionEnd.clear()
+  }
+
+  /** Called after each acknowledged heartbeat, and when the session would end without one. */
+  checkSession(): void {
+    const { membership, isCutOff: wasCutOff } = this
+    if (!this.records.isRunning) return
+    this.isCutOff = !membership.hasSession
+    if (!this.isCutOff) this.sessionEnd.ringBy(now() + membership.sessionLeftMs + 1)
+    if (this.isCutOff !== wasCutOff) this.update()
   }
 
   /**
@@ -65,6 +88,8 @@ export class RebalanceEvents {
 
   joined(): void {
     this.awaitsRound = false
+    this.wasPausedInRound ||= this.inUse.some(each => this.records.service.isPaused(each))
+    this.checkSession()
     this.update()
   }
 
@@ -110,8 +135,8 @@ export class RebalanceEvents {
     const { events, rewinds, membership } = this
     do {
       // Handlers go on during this wait. If only REBALANCING is due, the group's round would wait too.
-      if (this.awaitsListener && !this.awaitsRound)
-        await membership.changed.until(() => !this.awaitsListener || this.awaitsRound, this.pauses.until)
+      if (this.awaitsListener && !this.isAway)
+        await membership.changed.until(() => !this.awaitsListener || this.isAway, this.pauses.until)
       const mayDiscard =
         !membership.options.serviceKeepsUncommittedRecords &&
         (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
@@ -125,18 +150,19 @@ export class RebalanceEvents {
 
   private async emit(): Promise<void> {
     const { rejoinReason, lastRound } = this.membership
-    if (!this.isRebalancing) this.events.rebalancing(rejoinReason ?? lastRound!.reason)
+    if (!this.isRebalancing)
+      this.events.rebalancing(this.isCutOff ? 'the session has run out' : (rejoinReason ?? lastRound!.reason))
     this.isRebalancing = true
     // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished,
     // and no I/O callback has had a chance to resume a handler between the two events.
     await new Promise(resolve => timers.nextTick(resolve))
-    if (!this.awaitsRound && !this.awaitsListener) this.emitGroupJoin()
+    if (!this.isAway && !this.awaitsListener) this.emitGroupJoin()
   }
 
   private emitGroupJoin(): void {
     const { inUse } = this
     const round = this.membership.lastRound!
-    this.isRebalancing = false
+    this.isRebalancing = this.wasPausedInRound = false
     this.told = { partitions: new Set(inUse), memberId: round.memberId, isLeader: round.leaderId === round.memberId }
     this.starts.listed(inUse)
     this.pauses = { partitions: [], until: now() + chooseStartMs }
@@ -145,13 +171,19 @@ export class RebalanceEvents {
     this.isInGroupJoin = false
   }
 
+  /** Whether only REBALANCING may be emitted for now. */
+  private get isAway(): boolean {
+    return this.awaitsRound || this.isCutOff
+  }
+
   private get awaitsListener(): boolean {
     return this.records.isRunning && this.pauses.partitions.length > 0 && now() < this.pauses.until
   }
 
   private get isDue(): boolean {
     if (!this.records.isRunning) return false
-    if (this.isRebalancing) return !this.awaitsRound
+    if (this.isRebalancing) return !this.isAway
+    if (this.isCutOff || this.wasPausedInRound) return true
     const { inUse, told } = this
     const { memberId, leaderId } = this.membership.lastRound!
     if (memberId !== told.memberId || (leaderId === memberId) !== told.isLeader) return true

@@ -159,6 +159,7 @@ export class Run {
 
   private end(): Promise<void> {
     this.member.handOver.stop()
+    this.rebalanceEvents.stopped()
     this.ending ??= this.loop
       .stop()
       .then(() => this.member.stop())
@@ -182,6 +183,7 @@ export class Run {
     // The consume loop stops calling handlers while no broker responds (`Membership.mayConsume`). This heartbeat shows
     // that a broker responds again, so wake the loop.
     this.records.wake()
+    this.rebalanceEvents.checkSession()
     const elapsed = now() - this.heartbeatEventAt
     if (!this.records.isRunning || elapsed < this.settings.heartbeatInterval || this.loop.hangs.hangsFor(elapsed))
       return

@@ -1,10 +1,10 @@
 import { backoffMs, kindOf } from '../../cluster/failures'
 import type { Address } from '../../cluster/requests'
-import { describeError } from '../../support/errors'
 import { Condition, now } from '../../support/timing'
 import type { Client } from './client'
 import type { Sender } from './exchange'
 import { Socket } from './socket'
+import { betweenAttemptsMs, Unanswered } from './unanswered'
 
 /**
  * While requests can borrow another socket, reconnecting is not urgent. The reconnect back-off then grows to a quarter
@@ -17,6 +17,8 @@ interface Failures {
   readonly count: number
   readonly error: unknown
   readonly since: number
+  /** When the last of them failed. */
+  readonly at: number
   backoffFrom: number
   readonly backoffMs: number
 }
@@ -33,12 +35,15 @@ export class BrokerSockets {
   isNeeded = false
   private readonly sockets = new Set<Socket>()
   private readonly senders = new Set<Sender>()
+  private readonly unanswered: Unanswered
 
   /** @param address null for the bootstrap brokers */
   constructor(
     private readonly client: Client,
     readonly address: Address | null,
-  ) {}
+  ) {
+    this.unanswered = new Unanswered(apiKey => this.isUnderWay(apiKey), client.inBackground)
+  }
 
   get open(): Socket[] {
     return [...this.sockets].filter(({ isOpen }) => isOpen)
@@ -47,7 +52,12 @@ export class BrokerSockets {
   /** Whether no connection, socket or back-off is left, for example because the broker has moved to another address. */
   get isUnused(): boolean {
     const hasFailedLately = this.failures && now() - this.failures.backoffFrom < maxUnhurriedMs
-    return this.senders.size + this.sockets.size === 0 && !hasFailedLately
+    return this.senders.size + this.sockets.size === 0 && !hasFailedLately && this.unanswered.isEmpty
+  }
+
+  private isUnderWay(apiKey: number): boolean {
+    const awaitsSocket = this.failures && this.open.length === 0 && now() - this.failures.at < betweenAttemptsMs
+    return awaitsSocket || [...this.sockets].some(socket => socket.mayCarry(apiKey))
   }
 
   /** Counts a connection as a user of these sockets, until `abandon()`. */
@@ -76,7 +86,7 @@ export class BrokerSockets {
   create(owner: Sender): Socket {
     const count = (this.failures?.count ?? 0) + 1
     if (this.failures) this.failures.backoffFrom = now()
-    const socket = new Socket(this.client, this.address, owner, this.closeSpare)
+    const socket = new Socket(this.client, this.address, owner, this.unanswered, this.closeSpare)
     this.sockets.add(socket)
     this.client.inBackground(() =>
       socket.opened
@@ -90,21 +100,16 @@ export class BrokerSockets {
   }
 
   private succeeded(): void {
-    if (this.failures && kindOf(this.failures.error) === 'denied') this.client.reporter?.forget('authentication-failed')
     this.failures = undefined
+    this.client.signedIn()
   }
 
   private failed(socket: Socket, error: unknown, count: number): void {
     socket.close()
     const since = this.failures?.since ?? socket.createdAt
     const backoffFrom = this.failures?.backoffFrom ?? socket.createdAt
-    this.failures = { count, error, since, backoffFrom, backoffMs: backoffMs(count) }
-    if (kindOf(error) === 'denied' && !socket.owner.options.isForService)
-      this.client.reporter?.warnOnce(
-        'authentication-failed',
-        { error: describeError(error) },
-        `Authentication fails on new connections (${describeError(error)}); the consumer goes on for as long as its open ones are enough`,
-      )
+    this.failures = { count, error, since, at: now(), backoffFrom, backoffMs: backoffMs(count) }
+    if (kindOf(error) === 'denied' && !socket.owner.options.isForService) this.client.refused(error)
   }
 
   /** Rejects the requests of a connection, on its own socket and on borrowed sockets. */
@@ -120,6 +125,7 @@ export class BrokerSockets {
    */
   disconnect(): void {
     this.isNeeded = false
+    this.unanswered.clear()
     this.closeSpare()
   }
 

@@ -14,11 +14,6 @@ const silenceMs = 5000
 const commitMs = 6000
 /** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
 const rememberMs = 30_000
-/**
- * A request that its sender abandons after this much silence counts as timed out. That is a little less than the wait
- * for an optional request to the coordinator. A sender that gives up sooner is only in a hurry, which is worth no alert.
- */
-const overdueMs = 1900
 const never = Number.POSITIVE_INFINITY
 
 /**
@@ -84,11 +79,12 @@ interface Silence {
  * JoinGroup and SyncGroup wait for other members, and SaslAuthenticate for an identity provider. `ServiceFunctions`
  * limits the time to authenticate.
  */
-const waitForOthers = ['JoinGroup', 'SyncGroup', 'SaslAuthenticate']
+export const waitsForOthers = ({ call: { api } }: Exchange): boolean =>
+  api.apiName === 'JoinGroup' || api.apiName === 'SyncGroup' || api.apiName === 'SaslAuthenticate'
 
 /** For how long a healthy broker may hold a response back. */
-const mayWaitMs = ({ call, sender }: Exchange) =>
-  sender.options.isForService || waitForOthers.includes(call.api.apiName) ? maxDelayMs : (call.waitMs ?? 0)
+const mayWaitMs = (request: Exchange) =>
+  request.sender.options.isForService || waitsForOthers(request) ? maxDelayMs : (request.call.waitMs ?? 0)
 
 interface Watched {
   /** Oldest first. A broker responds in the order of the requests, so only the oldest one's silence is timed. */
@@ -124,17 +120,6 @@ export class ResponseWatch {
     private readonly inBackground: InBackground,
   ) {}
 
-  /** Whether the oldest response is so late that a sender who abandons its requests does it for that reason. */
-  get isOverdue(): boolean {
-    const { silence, hasHeard, wire } = this
-    return (
-      !!silence &&
-      !hasHeard &&
-      now() <= silence.lateAt &&
-      now() - silence.since - mayWaitMs(wire.inFlight[0]!) >= overdueMs
-    )
-  }
-
   sent(request: Exchange): void {
     if (!this.silence) this.watchOldest((this.oldestSince = request.sentAt))
     this.alarm.ringBy(this.timesOutAt(request))
@@ -166,7 +151,7 @@ export class ResponseWatch {
     return wire.inFlight.reduce((at, each) => Math.min(at, this.timesOutAt(each)), silence?.dueAt ?? never)
   }
 
-  private timesOutAt({ sentAt, call }: Exchange): number {
+  timesOutAt({ sentAt, call }: Exchange): number {
     const { enforceRequestTimeout, requestTimeout } = this.config.requestQueue
     const at = sentAt + Math.max(requestTimeout, call.waitMs ?? 0) + 1
     return enforceRequestTimeout && !Number.isNaN(at) ? at : never

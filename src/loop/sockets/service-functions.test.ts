@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import { kindOf } from '../../cluster/failures'
 import { ServiceFunctions } from './service-functions'
 
-const guarded = (sasl: object) => new ServiceFunctions(() => true, { warn() {} }).guardSasl(sasl)
+const guarded = (sasl: object) => new ServiceFunctions(() => true, { warn() {} }).guardSasl(sasl, 0)
 
 test('a password that a service renews in its own object is used for the next connection', () => {
   const sasl = { mechanism: 'plain', username: 'orders', password: 'old' }

@@ -2,9 +2,12 @@ import { connectionClosed } from '../../cluster/failures'
 import type { KafkaJSConnection } from '../../kafkajs/internals'
 import type { Reporter } from '../../report/reporter'
 import { describeError } from '../../support/errors'
-import { now, timers } from '../../support/timing'
+import { maxDelayMs, now, timers } from '../../support/timing'
 
-/** The minimum time limit for a function of the application. It equals kafkajs' default `authenticationTimeout`. */
+/**
+ * The minimum time limit for a function of the application. It equals kafkajs' default `authenticationTimeout`. A lower
+ * value of that option does not lower it, because kafkajs lets the sign-in itself take any time.
+ */
 const usualLimitMs = 10_000
 /** Matches kafkajs' errors for a function that has failed or returned nothing. Its other errors concern the broker. */
 const aboutTheService = /^Failed to connect: |Invalid OAuth bearer token/
@@ -33,9 +36,9 @@ export class ServiceFunctions {
     private readonly reporter: Pick<Reporter, 'warn'> | undefined,
   ) {}
 
-  async call<Result>(name: Name, call: () => Promise<Result>): Promise<Result> {
+  async call<Result>(name: Name, call: () => Promise<Result>, allowedMs = 0): Promise<Result> {
     const startedAt = now()
-    const limitMs = Math.max(usualLimitMs, this.limitsMs[name])
+    const limitMs = Math.min(Math.max(usualLimitMs, allowedMs || 0, this.limitsMs[name]), maxDelayMs)
     let timer: NodeJS.Timeout | undefined
     try {
       const result = await new Promise<Result>((resolve, reject) => {
@@ -64,14 +67,15 @@ export class ServiceFunctions {
   }
 
   /** Returns the `sasl` option for one authentication, with a guarded provider. */
-  guardSasl(sasl: Sasl): Sasl {
+  guardSasl(sasl: Sasl, authenticationTimeout: number): Sasl {
     // The application may change the password in its `sasl` object later, so the object is proxied instead of copied.
     // kafkajs also writes its built-in provider to it. That write goes to `written`, because the application's
     // object may be frozen.
     const written: Sasl = {}
     const provider = () => written.authenticationProvider ?? sasl.authenticationProvider
     const guarded = (place: unknown) => ({
-      authenticate: () => this.call('sasl', async () => provider()?.call(sasl, place).authenticate()),
+      authenticate: () =>
+        this.call('sasl', async () => provider()?.call(sasl, place).authenticate(), authenticationTimeout),
     })
     return new Proxy(written, {
       get: (_, key) => (key === 'authenticationProvider' ? provider() && guarded : Reflect.get(sasl, key)),

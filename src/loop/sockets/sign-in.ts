@@ -1,4 +1,5 @@
 // The requests with which a socket begins.
+import { errorCodes } from '../../cluster/codes'
 import { kindOf, typeOf } from '../../cluster/failures'
 import type { ProtocolRequest } from '../../kafkajs/internals'
 import { now } from '../../support/timing'
@@ -39,8 +40,9 @@ export async function authenticate(client: Client, config: Config, peer: Peer, s
   const connection = {
     host,
     port,
-    sasl: client.functions.guardSasl(sasl),
-    send: (request: ProtocolRequest) => send(callOf(request)),
+    sasl: client.functions.guardSasl(sasl, config.authenticationTimeout),
+    send: (request: ProtocolRequest) =>
+      send(callOf<SaslResponse>(request)).then(each => unlessRefused(each, client, config)),
     sendAuthRequest: (message: BareMessage) => sendBare(message, send),
   }
   const hasRequest = saslAuthenticateApi.apiKey in peer.versions
@@ -50,6 +52,20 @@ export async function authenticate(client: Client, config: Config, peer: Peer, s
   if (!lifetimeMs) return Number.POSITIVE_INFINITY
   const thresholdMs = Number.isNaN(Number(reauthenticationThreshold)) ? usualThresholdMs : reauthenticationThreshold
   return now() + Math.max(lifetimeMs - thresholdMs, Math.min(minRenewalMs, lifetimeMs / 2))
+}
+
+/** `authBytes` begin with their size. */
+type SaslResponse = { authBytes?: Buffer }
+
+/**
+ * A broker refuses an OAuth token not with an error code, but with a JSON object that has a `status` (RFC 7628). kafkajs'
+ * mechanism does not read it.
+ */
+function unlessRefused(response: SaslResponse, { modules }: Client, { sasl }: Config): SaslResponse {
+  const text = String(response.authBytes?.subarray(4))
+  if (sasl?.mechanism?.toUpperCase() !== 'OAUTHBEARER' || !text.includes('"status"')) return response
+  const error = modules.protocolErrors.createErrorFromCode(errorCodes.SASL_AUTHENTICATION_FAILED)
+  throw Object.assign(error, { message: `the broker refuses the token: ${text}` })
 }
 
 interface BareMessage {

@@ -5,6 +5,7 @@ import { now, timers } from '../../support/timing'
 import { brokerOf } from '../requests/broker'
 import type { Client } from './client'
 import type { Exchange, Sender } from './exchange'
+import type { Unanswered } from './unanswered'
 import { closed, Wire } from './wire'
 
 /** A socket that is idle for this long has expired: a firewall or load balancer may silently drop it. */
@@ -38,6 +39,7 @@ export class Socket {
     private readonly client: Client,
     address: Address | null,
     readonly owner: Sender,
+    private readonly unanswered: Unanswered,
     private readonly onChange: () => void,
   ) {
     this.opened = this.open(address)
@@ -80,6 +82,11 @@ export class Socket {
   /** Whether a request of `sender` would wait behind another connection's request that the broker may delay. */
   isBlockedFor(sender: Sender): boolean {
     return this.has(each => each.blocks && each.sender !== sender)
+  }
+
+  /** Whether a request of this API waits for its response, or may be waiting for the socket to open. */
+  mayCarry(apiKey: number): boolean {
+    return this.state === 'opening' || this.has(({ call, isAwaited }) => isAwaited && call.api.apiKey === apiKey)
   }
 
   private has(test: (request: Exchange) => boolean): boolean {
@@ -138,7 +145,7 @@ export class Socket {
     if (isSeed) client.seed = undefined
     const config = (isSeed && seed) || (await client.configOf(address))
     if (this.isClosed) throw closed()
-    this.wire = new Wire(client, config, owner, {
+    this.wire = new Wire(client, config, owner, this.unanswered, {
       answered: () => {
         this.respondedAt = now()
         if (this.isOpen && (this.isReleased || this.isShared)) this.changed()

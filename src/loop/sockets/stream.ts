@@ -6,11 +6,14 @@ import type { ResponseFrames } from './response-frames'
 
 /** The same as in kafkajs' own `socketFactory`. */
 const keepAliveMs = 60_000
+/** Bun and Deno accept the option `onread`, but do not read into its buffer as Node does. */
+const hasOnread = !process.versions.bun && !process.versions.deno
 
 /** The TCP or TLS stream of one socket, or whatever the service's `socketFactory` gives. It fails as kafkajs' does. */
 export class Stream {
-  private socket: Duplex | undefined
+  private socket: (Duplex & { unref?(): void }) | undefined
   private timer: NodeJS.Timeout | undefined
+  private isConnected = false
   private isClosed = false
   private rejectOpening: ((error: unknown) => void) | undefined
 
@@ -28,7 +31,13 @@ export class Stream {
     return new Promise((resolve, reject) => {
       this.rejectOpening = reject
       this.timer = timers.setTimeout(this.timedOut, connectionTimeout)
-      const onConnect = () => resolve(timers.clearTimeout(this.timer))
+      const onConnect = () => {
+        timers.clearTimeout(this.timer)
+        // A `socketFactory` may connect its socket late, which revives a destroyed one.
+        if (this.isClosed) this.socket?.destroy()
+        this.isConnected = true
+        resolve()
+      }
       this.client.functions.call('socketFactory', async () => this.listenTo(onConnect)).catch(reject)
     })
   }
@@ -42,6 +51,7 @@ export class Stream {
     timers.clearTimeout(this.timer)
     this.rejectOpening?.(error)
     this.socket?.destroy()
+    this.socket?.unref?.()
   }
 
   readonly fail = ({ message, code, stack }: NodeJS.ErrnoException): void =>
@@ -69,7 +79,9 @@ export class Stream {
       socket.on('data', data => this.frames.add(data))
       socket.on('error', this.fail)
       socket.on('timeout', this.timedOut)
-      for (const event of ['end', 'close']) socket.on(event, this.ended)
+      // If a TLS handshake is cut off, the error that says so comes after `end`.
+      socket.on('end', () => this.isConnected && this.ended())
+      socket.on('close', this.ended)
       this.socket = socket
     } catch (error) {
       const message = `Failed to connect: ${(error as Error)?.message}`
@@ -81,7 +93,7 @@ export class Stream {
   private create(onConnect: () => void): Duplex {
     const { host, port, ssl, socketFactory } = this.config
     const { onread } = this.frames
-    const isDefault = String(socketFactory) === String(this.client.modules.defaultSocketFactory())
+    const isDefault = hasOnread && String(socketFactory) === String(this.client.modules.defaultSocketFactory())
     if (isDefault && !ssl) return net.connect({ host, port, onread }, onConnect).setKeepAlive(true, keepAliveMs)
     return socketFactory({ host, port, ssl: isDefault ? { ...Object(ssl), onread } : ssl, onConnect })
   }

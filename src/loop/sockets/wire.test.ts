@@ -9,6 +9,7 @@ import { now } from '../../support/timing'
 import { pass, useFakeTimers } from '../group/testing/fake-timers'
 import { callOf } from '../requests/call'
 import { Client } from './client'
+import { Unanswered } from './unanswered'
 import { closed, Wire } from './wire'
 import { WrongBrokerSeries } from './wrong-broker'
 
@@ -87,10 +88,13 @@ class FakeBroker extends EventEmitter {
   unref() {}
 }
 
-type Options = Partial<KafkaConfig> & { maxInFlightRequests?: number; sessionMs?: number | null }
+type Options = Partial<KafkaConfig> & { maxInFlightRequests?: number; sessionMs?: number | null; isRepeated?: boolean }
 
 /** Opens the package's wire, or kafkajs' connection, and notes what it writes, settles and emits. */
-async function start({ maxInFlightRequests, sessionMs = 0, ...options }: Options = {}, isStock = false) {
+async function start(
+  { maxInFlightRequests, sessionMs = 0, isRepeated = false, ...options }: Options = {},
+  isStock = false,
+) {
   useFakeTimers()
   jest.setSystemTime(1_000_000)
   const broker = new FakeBroker(sessionMs)
@@ -110,7 +114,12 @@ async function start({ maxInFlightRequests, sessionMs = 0, ...options }: Options
   const sender = { options: {}, wrongBroker: new WrongBrokerSeries() }
   const reporter = new Reporter('group', cluster.rootLogger)
   const client = new Client(cluster, () => 0, unguarded, undefined, reporter)
-  const wire = new Wire(client, await client.configOf(null), sender, { answered() {}, refused() {}, broken() {} })
+  const unanswered = new Unanswered(() => isRepeated, unguarded)
+  const wire = new Wire(client, await client.configOf(null), sender, unanswered, {
+    answered() {},
+    refused() {},
+    broken() {},
+  })
   const connectionPool = await cluster.connectionPoolBuilder.build()
   await (isStock ? new StockBroker({ connectionPool, logger: cluster.rootLogger }).connect() : wire.open())
 
@@ -235,23 +244,28 @@ test('the time limit of a request begins when it is sent', async () => {
   expect(outcomes[1]).toMatch(/timed out/)
 })
 
-test('each request that is given up for its silence emits REQUEST_TIMEOUT', async () => {
-  const { send, outcomes, events } = await start({ requestTimeout: 30_000 })
-  for (const id of [0, 1]) await send(id)
-  await pass(10_000)
-  expect(outcomes).toEqual([0, 1].map(id => expect.stringMatching(`${id} .*no response`)))
-  expect(namesOf(events)).toEqual(['REQUEST_TIMEOUT', 'REQUEST_TIMEOUT'])
+test.each([
+  ['is still being repeated', true, ['REQUEST_TIMEOUT']],
+  ['is no longer needed', false, []],
+])('a request that is given up for its silence, and %s at requestTimeout', async (_, isRepeated, expected) => {
+  const { send, outcomes, events } = await start({ requestTimeout: 30_000, isRepeated })
+  await send(0).then(() => pass(29_900))
+  expect({ outcomes, events }).toEqual({ outcomes: [expect.stringMatching('no response')], events: [] })
+  await pass(200)
+  expect(namesOf(events)).toEqual(expected)
 })
 
 test.each([
-  ['soon', 100, 0, []],
-  ['while the broker may hold it back', 4000, 5000, []],
-  ['when it is overdue', 4000, 0, ['REQUEST_TIMEOUT']],
-])('a request that is abandoned %s emits these events', async (_, afterMs, waitMs, expected) => {
-  const { wire, sender, send, events } = await start({ requestTimeout: 30_000 })
-  await send(0, waitMs).then(() => pass(afterMs))
+  [0, 30_000],
+  [50_000, 50_000],
+])('an abandoned request that the broker may hold for %i ms times out after %i ms', async (waitMs, timeoutMs) => {
+  const { wire, sender, send, events } = await start({ requestTimeout: 30_000, isRepeated: true })
+  await send(0, waitMs).then(() => pass(4000))
   wire.abandon(sender)
-  expect(namesOf(events)).toEqual(expected)
+  await pass(timeoutMs - 4100)
+  expect(events).toEqual([])
+  await pass(200)
+  expect(namesOf(events)).toEqual(['REQUEST_TIMEOUT'])
 })
 
 test('a stream without bytesRead is not cut off in the middle of a slow response', async () => {

@@ -8,9 +8,10 @@ import { guardListeners } from '../run/events'
 import type { Client, Config } from './client'
 import type { Exchange, Sender } from './exchange'
 import { ResponseFrames } from './response-frames'
-import { ResponseWatch } from './response-watch'
+import { ResponseWatch, waitsForOthers } from './response-watch'
 import { askVersions, authenticate } from './sign-in'
 import { Stream } from './stream'
+import type { Unanswered } from './unanswered'
 
 /** SaslHandshake, ApiVersions and SaslAuthenticate. */
 const signInKeys: readonly number[] = [17, 18, 36]
@@ -58,6 +59,7 @@ export class Wire {
     private readonly client: Client,
     readonly config: Config,
     private readonly owner: Sender,
+    private readonly unanswered: Unanswered,
     private readonly listener: Listener,
   ) {
     this.stream = new Stream(client, config, this.frames, error => this.break(error))
@@ -106,9 +108,9 @@ export class Wire {
 
   /** Rejects the requests of one connection without waiting for their responses. Other connections' requests go on. */
   abandon(sender: Sender): void {
-    const requests = [...this.inFlight, ...this.unsent].filter(each => each.sender === sender && each.isAwaited)
-    if (this.watch.isOverdue) this.emitTimeouts(requests)
-    for (const request of requests) {
+    const isOwn = (each: Exchange) => each.sender === sender && each.isAwaited
+    this.giveUp(this.inFlight.filter(isOwn))
+    for (const request of [...this.inFlight, ...this.unsent].filter(isOwn)) {
       request.isAwaited = false
       request.reject(closed())
     }
@@ -126,14 +128,16 @@ export class Wire {
 
   timedOut(request: Exchange): void {
     const { KafkaJSRequestTimeoutError } = this.client.modules.errors
-    this.emitTimeouts(this.inFlight)
+    this.giveUp(this.inFlight.filter(each => each !== request))
+    this.unanswered.ended(request.call.api.apiKey)
+    if (request.isAwaited) this.emit('network.request_timeout', this.payloadOf(request))
     this.break(
       new KafkaJSRequestTimeoutError(`Request ${labelOf(request.call.api)} timed out`, this.payloadOf(request)),
     )
   }
 
   fellSilent(forMs: number): void {
-    this.emitTimeouts(this.inFlight)
+    this.giveUp(this.inFlight)
     this.stream.fail(Object.assign(new Error(`no response for ${Math.round(forMs / 1000)} s`), { code: 'ETIMEDOUT' }))
   }
 
@@ -202,6 +206,7 @@ export class Wire {
     const time = now()
     remove(this.inFlight, request)
     this.watch.answered(request, time)
+    this.unanswered.ended(request.call.api.apiKey)
     const failed = (error: unknown) => {
       this.config.log('debug', `Response ${labelOf(request.call.api)}`, { error: (error as Error)?.message })
       this.listener.refused(error)
@@ -242,9 +247,12 @@ export class Wire {
     return { broker, clientId, correlationId, ...times, apiName, apiKey, apiVersion }
   }
 
-  private emitTimeouts(requests: readonly Exchange[]): void {
-    for (const each of requests)
-      if (each.isAwaited && this.inFlight.includes(each)) this.emit('network.request_timeout', this.payloadOf(each))
+  /** A repeated JoinGroup or SyncGroup never times out, because a lost one looks the same as a long round. */
+  private giveUp(requests: readonly Exchange[]): void {
+    for (const request of requests.filter(each => each.isAwaited && !waitsForOthers(each))) {
+      const emit = () => this.emit('network.request_timeout', this.payloadOf(request))
+      this.unanswered.givenUp(request.call.api.apiKey, this.watch.timesOutAt(request), emit)
+    }
   }
 
   private noteQueueSize(queueSize: number): void {

@@ -1,12 +1,11 @@
-import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
 import type { CommitQueue } from './commit-queue'
 
 /**
- * Makes `autoCommitThreshold` and `autoCommitInterval` limit the handled records that the coordinator has yet to accept,
- * because the partition's next owner would repeat those. The threshold holds whenever a commit is pending, as a silent
- * coordinator looks like a quick one at first. The interval holds once a commit has failed or is overdue.
+ * Limits the handled records that the coordinator has yet to accept, because the partition's next owner would repeat
+ * those. No record starts while a commit is overdue, or has failed other than for a rebalance.
+ * `autoCommitThreshold` holds whenever a commit is pending, as a silent coordinator looks like a quick one at first.
  */
 export class CommitLimits {
   /** For each partition, at most how many of its resolved offsets are not accepted yet. Only with a threshold. */
@@ -50,16 +49,14 @@ export class CommitLimits {
   /** In kafkajs, each worker waits for its own commit, and the others go on. So each pending partition stands for one. */
   private hasWorkerLeft(own: PartitionState | undefined): boolean {
     const { queue, run } = this
-    if (queue.isStalled || (own && queue.latest(own.name))) return false
+    if (queue.stall || (own && queue.latest(own.name))) return false
     return queue.names.filter(name => !run.turns.has(name)).length < run.idleWorkers + (own ? 1 : 0)
   }
 
   get areReached(): boolean {
     const { queue } = this
     if (queue.isEmpty) return false
-    const { autoCommit, autoCommitInterval: interval } = this.run.service
-    if (!autoCommit) return false
-    return (queue.isStalled && interval != null && now() - queue.acceptedAt >= interval) || this.isAtThreshold
+    return queue.stall === 'coordinator' || (this.run.service.autoCommit && this.isAtThreshold)
   }
 
   get isAtThreshold(): boolean {

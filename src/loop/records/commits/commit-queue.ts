@@ -1,6 +1,7 @@
 import { byName, byTopic, errorOf } from '../../../cluster/by-topic'
 import { Backoff, isMembershipLost, isRebalancing, maxBackoffMs, typeOf } from '../../../cluster/failures'
 import type { PartitionOffset } from '../../../cluster/requests'
+import { OverdueWatch } from '../../../support/alarm'
 import { describeError } from '../../../support/errors'
 import { Condition, now, timers } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
@@ -15,6 +16,11 @@ import { CommitWaits } from './commit-waits'
 export const duringRebalanceMs = 50
 /** The warning `commit-failed` is logged once this many retries of a commit have failed, after about three seconds. */
 export const failuresToLog = 6
+
+/** A request is overdue when it has taken this much longer than the last one that was accepted. */
+export const overdueMs = 500
+/** kafkajs stops at its next heartbeat, within 3 s. So a single very slow commit must not excuse the next for longer. */
+const maxUsualMs = 2500
 
 export interface Commit {
   readonly topic: string
@@ -57,17 +63,18 @@ interface Pending extends Commit {
  */
 export class CommitQueue {
   /**
-   * True if the last OffsetCommit request has failed or its response is overdue. While this is true, handlers do not
-   * wait for auto commits (`Commits.waitBriefly`), so that a slow coordinator does not hold up consumption.
+   * Why commits do not get through; null if the last request was accepted, and none has become overdue since. `round`
+   * stands for REBALANCE_IN_PROGRESS: the coordinator is there, and takes the commit after the round.
    */
-  isStalled = false
-  /** When the coordinator last accepted all offsets of a request, by `now()`; at first, when the run began. */
-  acceptedAt = now()
+  stall: 'round' | 'coordinator' | null = null
   /** Null if a request has been accepted in full since the last rejection; undefined before either has happened. */
   lastRejection: CommitRejection | null | undefined
   /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */
   readonly changed = new Condition()
-  readonly waits: CommitWaits
+  readonly waits = new CommitWaits(this)
+  private readonly overdue = new OverdueWatch()
+  /** How long the last accepted request has taken, up to `maxUsualMs`. */
+  private usualMs = 0
   private readonly queued = new Map<string, Pending>()
   private readonly inFlight = new Map<string, Pending>()
   /**
@@ -85,9 +92,7 @@ export class CommitQueue {
    */
   private refused: { generation: number; since: number } | undefined
 
-  constructor(private readonly run: RunState) {
-    this.waits = new CommitWaits(this, run.inBackground)
-  }
+  constructor(private readonly run: RunState) {}
 
   get isIdle(): boolean {
     return this.inFlight.size === 0
@@ -175,6 +180,8 @@ export class CommitQueue {
       return entry
     })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
+    const sentAt = now()
+    const watched = this.overdue.begin(this.usualMs + overdueMs, Number.POSITIVE_INFINITY, this.becameOverdue)
     let errors: unknown[]
     try {
       const { groupId, memberId, groupGenerationId } = identity
@@ -184,10 +191,12 @@ export class CommitQueue {
     } catch (error) {
       errors = commits.map(() => error)
     }
+    this.overdue.end(watched)
     const accepted = commits.filter((_, i) => !errors[i])
-    this.isStalled = accepted.length < commits.length
-    if (!this.isStalled) {
-      this.acceptedAt = now()
+    if (accepted.length < commits.length) this.stall = errors.some(isRebalancing) ? 'round' : 'coordinator'
+    else {
+      this.stall = null
+      this.usualMs = Math.min(now() - sentAt, maxUsualMs)
       this.failingSince = undefined
       this.lastRejection = null
     }
@@ -201,6 +210,11 @@ export class CommitQueue {
       this.run.service.events.committed(() => ({ ...identity, topics: byTopic(accepted, ({ entry }) => entry) }))
     this.changed.notify()
     this.send()
+  }
+
+  private readonly becameOverdue = (): void => {
+    this.stall = 'coordinator'
+    this.run.inBackground(() => this.waits.update())
   }
 
   private failed(pending: Pending, error: unknown): void {

@@ -3,14 +3,14 @@ import { backoffMs, typeOf } from '../../../cluster/failures'
 import { now } from '../../../support/timing'
 import { pass } from '../../group/testing/fake-timers'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError } from '../testing/fake-run'
-import { duringRebalanceMs, failuresToLog } from './commit-queue'
+import { duringRebalanceMs, failuresToLog, overdueMs } from './commit-queue'
 
 /** Refuses the latest commit, and returns after how many ms it is sent again; null if it is not. */
 async function refuse({ requests }: FakeRun, code: number) {
   const { length } = requests
   await requests.at(-1)!.respond({ error: kafkaError(code) })
   const refusedAt = now()
-  await jest.advanceTimersToNextTimerAsync()
+  while (requests.length === length && jest.getTimerCount() > 0) await jest.advanceTimersToNextTimerAsync()
   return requests.length > length ? now() - refusedAt : null
 }
 
@@ -42,6 +42,9 @@ test('a commit that backs off is sent at once after a round, and a partition unk
   expect([fake.requests.length, fake.events.committed.mock.calls]).toEqual([1, []])
   expect(fake.cluster.refresh).toHaveBeenCalledWith([expect.objectContaining({ topic: 't' })])
   fake.commits.roundEnded()
+  expect(fake.requests).toHaveLength(2)
+  await fake.requests[1]!.respond()
+  await pass(overdueMs)
   expect([fake.requests.length, jest.getTimerCount()]).toEqual([2, 0])
 })
 

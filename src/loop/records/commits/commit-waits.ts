@@ -1,41 +1,24 @@
-import { Alarm } from '../../../support/alarm'
-import type { InBackground } from '../../../support/background'
-import { now } from '../../../support/timing'
-
-/** The longest a partition's handler waits for an auto commit. Then the commit continues in the background. */
-export const maxWaitMs = 500
-
 interface Wait {
   readonly name: string
   readonly until: 'sent' | 'accepted'
-  readonly deadline: number
   readonly end: () => void
 }
 
-/** The partitions that wait for their commits. All waits end when commits fail, or when one has taken `maxWaitMs`. */
+/** The partitions that wait for their commits. All waits end when a commit has failed or is overdue. */
 export class CommitWaits {
-  /** Oldest first. */
   private waits: Wait[] = []
-  private readonly alarm = new Alarm(time => {
-    if ((this.waits[0]?.deadline ?? Number.POSITIVE_INFINITY) <= time) this.queue.isStalled = true
-    this.inBackground(() => this.update())
-  })
 
   constructor(
-    private readonly queue: { isStalled: boolean; hasUnsent(name: string): boolean; latest(name: string): unknown },
-    private readonly inBackground: InBackground,
+    private readonly queue: { stall: unknown; hasUnsent(name: string): boolean; latest(name: string): unknown },
   ) {}
 
   add(name: string, until: Wait['until'], end: () => void): void {
-    const wait = { name, until, deadline: now() + maxWaitMs, end }
+    const wait = { name, until, end }
     if (this.isOver(wait)) end()
-    else {
-      this.waits.push(wait)
-      this.alarm.ringBy(wait.deadline)
-    }
+    else this.waits.push(wait)
   }
 
-  /** Called when commits have been sent, accepted or refused. */
+  /** Called when commits have been sent, accepted or refused, or have become overdue. */
   update(): void {
     const { waits } = this
     if (waits.length === 0) return
@@ -43,11 +26,10 @@ export class CommitWaits {
     for (const wait of waits)
       if (this.isOver(wait)) wait.end()
       else this.waits.push(wait)
-    if (this.waits[0]) this.alarm.ringBy(this.waits[0].deadline)
   }
 
   private isOver({ name, until }: Wait): boolean {
     const { queue } = this
-    return queue.isStalled || !(until === 'sent' ? queue.hasUnsent(name) : queue.latest(name))
+    return queue.stall !== null || !(until === 'sent' ? queue.hasUnsent(name) : queue.latest(name))
   }
 }

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals'
 import { now } from '../../../support/timing'
-import { pass } from '../../group/testing/fake-timers'
+import { pass, timed } from '../../group/testing/fake-timers'
 import { makeLastCommits } from '../last-commits'
 import { chooseStartMs } from '../positions/starts'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError, standAt } from '../testing/fake-run'
-import { maxWaitMs } from './commit-waits'
+import { overdueMs } from './commit-queue'
 
 const uncommitted = ({ commits }: FakeRun) =>
   commits.uncommitted().topics.flatMap(({ partitions }) => partitions.map(each => `${each.partition}@${each.offset}`))
@@ -89,19 +89,25 @@ test('an auto commit does not undo a manual one at or after the position', async
   expect(fake.sentCommits()).toEqual(['0@9', '1@4', '1@5'])
 })
 
-test('a handler waits briefly for a commit, and not at all while the coordinator is known to be slow', async () => {
+test('a handler waits for a commit until that is overdue, which is later if the last one was slow', async () => {
   const fake = fakeRun()
   const { commits, a, requests } = fake
+  // The alarm lets the event loop read the sockets first, which takes a fake timer a millisecond.
+  const waitMs = async (until: 'sent' | 'accepted') =>
+    (await timed(new Promise<void>(end => commits.waitBriefly(a, until, end))))[1]
   void commit(fake, 1)
-  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'sent', end)))).toBe(0)
-  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'accepted', end)))).toBe(maxWaitMs)
-  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'accepted', end)))).toBe(0)
-  await requests[0]!.respond()
-  for (const offset of [2, 3]) void commit(fake, offset)
-  setTimeout(() => requests[1]!.respond(), 70)
-  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'sent', end)))).toBe(70)
-  await requests[2]!.respond({ error: kafkaError(27) })
-  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'accepted', end)))).toBe(0)
+  expect([await waitMs('sent'), await waitMs('accepted'), await waitMs('accepted')]).toEqual([0, overdueMs + 1, 0])
+  expect(commits.limits.areReached).toBe(true)
+  await pass(300).then(() => requests[0]!.respond())
+  void commit(fake, 2)
+  expect(commits.limits.areReached).toBe(false)
+  expect(await waitMs('accepted')).toBe(2 * (overdueMs + 1) + 300)
+  await requests[1]!.respond()
+  for (const offset of [3, 4]) void commit(fake, offset)
+  setTimeout(() => requests[2]!.respond(), 70)
+  expect(await waitMs('sent')).toBe(70)
+  await requests[3]!.respond({ error: kafkaError(27) })
+  expect([await waitMs('accepted'), commits.limits.areReached]).toEqual([0, false])
 })
 
 test('a release waits for the commits of all its partitions, until they are lost', async () => {

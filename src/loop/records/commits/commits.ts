@@ -158,7 +158,7 @@ export class Commits {
   }
 
   /**
-   * Calls `then` once the partition's commits are sent, or accepted, or after `maxWaitMs`. It does not wait
+   * Calls `then` once the partition's commits are sent, or accepted, or a commit is overdue. It does not wait
    * for retries: the coordinator refuses commits during a rebalance, and consumption goes on meanwhile, as far as
    * `limits` allow.
    */

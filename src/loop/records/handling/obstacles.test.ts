@@ -73,5 +73,5 @@ test('a partition that the limits of auto commits hold back says so', () => {
   const fake = fakeRun()
   withBacklog(fake)
   const obstacle = new Obstacles(fake.run, fake.retries, { areReached: true }).obstacleOf(fake.a.partition)
-  expect(obstacle?.reason).toContain('autoCommitThreshold')
+  expect(obstacle?.reason).toBe('it waits for a commit')
 })

@@ -118,8 +118,7 @@ export class Obstacles {
       return { reason: `broker ${broker} throttles this client, which exceeds its quota` }
     if ((buffer.isEmpty && error) || lookup) return { reason: `it cannot be fetched from broker ${broker}`, error }
     if (buffer.isEmpty && !buffer.hasBacklog) return null
-    if (this.limits.areReached)
-      return { reason: 'it waits for a commit (see autoCommitThreshold and autoCommitInterval)' }
+    if (this.limits.areReached) return { reason: 'it waits for a commit' }
     return { reason: waitsForWorker, progress: this.lastProgressAt }
   }
 

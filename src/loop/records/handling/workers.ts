@@ -134,6 +134,7 @@ export class Workers {
     const { state } = turn
     const { service } = this.run
     const { startOffset } = open
+    const first = (open.whole?.messages[0] ?? open.next)?.offset ?? startOffset
     const startedAt = now()
     service.events.batchStarted(open.rest)
     try {
@@ -145,7 +146,7 @@ export class Workers {
         ? turn.eachBatch(open)
         : turn.eachMessage(open, () => !this.waiting.isEmpty))
       if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'returned')
-      this.retries.endStreak(state)
+      this.retries.passed(state, handled.size)
       if (handled.size > 0) this.batchesSinceCommit += handled.size / open.size
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
@@ -164,7 +165,7 @@ export class Workers {
       // retries must be able to run out.
       const position = state.cursor.knownPosition
       const countsAsProgress = service.eachMessage || (service.autoCommit && position < open.rest.nextOffset)
-      if (position > startOffset && countsAsProgress) this.retries.endStreak(state)
+      if (position > startOffset && countsAsProgress) this.retries.passed(state, Number(position - BigInt(first)))
       this.retries.failed(state, error)
     }
   }
