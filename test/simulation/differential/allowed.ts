@@ -133,4 +133,9 @@ export const worseThanRelease: Cause[] = [
     figures: ['repeated'],
     needs: { commits: ['never', 'store'], event: ['grow'] },
   },
+  {
+    name: "a backlog keeps its buffer through a pause, and so goes before other partitions' newer records",
+    figures: ['meanWaitMs', 'othersWaitMs'],
+    needs: { defers: ['queue'], maxBytes: 'any' },
+  },
 ]

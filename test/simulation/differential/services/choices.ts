@@ -123,7 +123,7 @@ const themes: Record<string, { choices: Choice[]; events: readonly Event[] }> = 
 }
 
 /** How often a choice leaves its default. */
-const chances = { inTheme: 0.7, size: 0.35, other: 0.04, backlog: 0.75, workMs: 0.7 }
+const chances = { inTheme: 0.7, size: 0.35, other: 0.04, backlog: 0.75, workMs: 0.7, busy: 0.3 }
 
 export function draw(seed: number, isWanted = (_: Spec) => true): Drawn {
   const random = createRandom(mix(seed, 20))
@@ -136,6 +136,8 @@ export function draw(seed: number, isWanted = (_: Spec) => true): Drawn {
     }
     const varied = names.filter(name => random.chance(chanceOf(name)))
     const drawn: Drawn = Object.fromEntries(varied.map(name => [name, random.pick<unknown>(choices[name].slice(1))]))
+    // Much shows only if the handlers are still in the backlog when something happens. Most backlogs are gone by then.
+    if (random.chance(chances.busy)) Object.assign(drawn, { backlog: 3000, workMs: random.pick([200, 1500]) })
     drawn.event ??= random.pick(random.pick(chosen).events)
     // What an event has left behind shows when partitions move.
     if (drawn.event !== 'none' && random.chance(0.5)) drawn.secondEvent ??= random.pick(moves)

@@ -53,9 +53,14 @@ export class Search {
     for (const figure of figureNames) {
       if (judged.has(kindOf(figure)) || !(await this.holds(drawn, figure, [seed]))) continue
       const unexplained = await this.withoutKnown(drawn, figure)
-      if (!unexplained || !(await this.holds(unexplained, figure, replays, 1))) continue
+      if (!unexplained) continue
+      // A stall or a loss is shrunk although other seeds miss it, because the choices that do not matter may hide it.
+      const isGrave = kindOf(figure) === 'stall' || kindOf(figure) === 'loss'
+      if (!isGrave && !(await this.holds(unexplained, figure, replays, 1))) continue
       judged.add(kindOf(figure))
-      const seeds = [seed, replays[(await this.holds(unexplained, figure, replays.slice(0, 1))) ? 0 : 1]!]
+      const seeds = [seed]
+      for (const replay of replays)
+        if (seeds.length < 2 && (await this.holds(unexplained, figure, [replay]))) seeds.push(replay)
       const service = await shrink(unexplained, simpler => this.holds(simpler, figure, seeds))
       if (!(await this.holds(service, figure, freshSeeds, 1))) continue
       const worse: Worse = { figure, service, text: await this.describe(service) }
