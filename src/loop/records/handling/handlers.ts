@@ -220,7 +220,7 @@ export class HandlerTurn implements Turn {
    * Whether the handler's `heartbeat()` should reject:
    * - If the partition is lost: at once.
    * - If REBALANCING and GROUP_JOIN wait for the handler: after `graceMs`, because all the member's partitions wait
-   *   too.
+   *   too. Without a session at once, because nothing can be committed, and others may take the partitions.
    * - If the consumer is stopping: `graceMs` after the stop, but only if the group has rebalanced. Otherwise the
    *   handler may finish, as in kafkajs.
    * - If the partition is being revoked and the handler has resolved no offset, or has left gaps: only in an
@@ -230,8 +230,9 @@ export class HandlerTurn implements Turn {
    */
   private shouldInterruptOrStartGrace(): boolean {
     const { partition, cursor } = this.state
-    if (this.progressAt - this.run.eventsDueAt >= graceMs) return true
-    const { stoppedAt, membership } = this.run
+    const { eventsDueAt, stoppedAt, membership } = this.run
+    if (this.progressAt - eventsDueAt >= graceMs || (Number.isFinite(eventsDueAt) && !membership.hasSession))
+      return true
     const hasRebalanced = membership.syncedAt > stoppedAt || partition.phase === 'draining'
     if (hasRebalanced && this.progressAt - stoppedAt >= graceMs) return true
     if (partition.phase !== 'draining') return partition.phase === 'gone'

@@ -127,10 +127,11 @@ const cases: Record<string, (fault: Fault) => Script> = {
     await sleep(25_000)
     sim.check('silenceMs', sim.now - service.events.findLast(({ type }) => type === 'HEARTBEAT')!.at, below(5000))
     await joining
+    // Records wait for a commit, which waits for a socket until it borrows one.
     sim.check(
       'longestWait',
       sim.longestWait(({ partition }) => kept.includes(partition)),
-      below(2000),
+      below(2500),
     )
   }),
   'waits out a long round on a single socket': survives(async sim => {

@@ -6,7 +6,8 @@ import { type Script, type Scripts, withoutStock } from '../script'
 
 /**
  * Builds a test that freezes the broker with the id `broker`; broker 1 is also the group coordinator. Other brokers
- * take over after 9 s, and records that are produced from then on must be handled within 3 s.
+ * take over after 9 s, and records that are produced from then on must be handled within 3 s. Handlers also wait for a
+ * commit at the new coordinator, which takes up to a second more.
  */
 function freezes(broker: number): Script {
   return async testbed => {
@@ -26,7 +27,7 @@ function freezes(broker: number): Script {
     sim.cluster.start(broker)
     await sim.until(() => sim.unhandled === 0)
     const waitMs = sim.longestWait(({ partition, offset }) => offset >= endsAtFailover[partition]!)
-    sim.check('waitMs', waitMs, below(3000))
+    sim.check('waitMs', waitMs, below(broker === 1 ? 4000 : 3000))
     sim.expect({ unhandled: 0, duplicates: 0 })
   }
 }

@@ -1,4 +1,5 @@
 // Tests of a member that is cut off from Kafka: it starts no record that another member may own by then.
+import { rebalanceEvents } from '../../driver/events'
 import type { EachBatch, EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { below, oneByOne, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
@@ -151,14 +152,17 @@ export default {
         calls++
         for (const _ of range(20)) await sleep(1000).then(heartbeat)
       }
-      const service = await sim.start({ eachMessage }, { assignor: { maxPollIntervalMs: 5000 } })
+      const service = await sim
+        .service({ assignor: { maxPollIntervalMs: 5000 } }, rebalanceEvents)
+        .start({ eachMessage })
       const outage = sim.outage(120_000)
       await sleep(100_000)
       sim.check('status', [service.status?.healthy, /does not respond/.test(service.status!.reason)], [true, true])
       await outage
       await sleep(30_000)
       sim.check('calls', calls, 1)
-      sim.expect({ committed: [1], joins: 1 })
+      sim.check('hasLostPartitions', service.hasLogged(/partitions-lost/), false)
+      sim.expect({ committed: [1] })
     },
   ),
 

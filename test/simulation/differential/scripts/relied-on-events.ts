@@ -1,6 +1,6 @@
 // Services that rely on REBALANCING and GROUP_JOIN although their partitions stay the same.
 import type { RunOptions, Service } from '../../driver/service'
-import { atMost, fail, none, range, sleep, topic } from '../helpers'
+import { atMost, fail, none, oneByOne, range, sleep, topic } from '../helpers'
 import { startPod } from '../pods'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
@@ -27,12 +27,12 @@ const resumesAtJoin: Script = async testbed => {
 }
 
 /** The owner of partition 0 runs a scheduler. Returns a function that lists the pods on duty. */
-async function schedulers(sim: Testbed, count: number) {
+async function schedulers(sim: Testbed, count: number, handler: RunOptions = {}) {
   const onDuty = new Set<Service>()
   const run = (pod: Service): RunOptions => {
     pod.on('GROUP_JOIN', ({ memberAssignment }) => memberAssignment[topic]?.includes(0) && onDuty.add(pod))
     for (const type of ['REBALANCING', 'CRASH'] as const) pod.on(type, () => onDuty.delete(pod))
-    return {}
+    return handler
   }
   await Promise.all(range(count).map(() => startPod(sim, run, { fromBeginning: true })))
   await sleep(15_000)
@@ -40,11 +40,12 @@ async function schedulers(sim: Testbed, count: number) {
 }
 
 const ownerIsCutOff =
-  (isBusy: boolean): Script =>
+  (isBusy: boolean, handler?: RunOptions): Script =>
   async testbed => {
     const sim = testbed({ partitions: 4 })
-    const onDuty = await schedulers(sim, 2)
-    if (isBusy) sim.stream(200)
+    const onDuty = await schedulers(sim, 2, handler)
+    if (isBusy) sim.stream(200, 5)
+    await sleep(20_000)
     sim.network.cuts.set(onDuty()[0]!.name, sim.now + 60_000)
     let overlapMs = 0
     for (const _ of range(1500)) await sleep(100).then(() => onDuty().length > 1 && (overlapMs += 100))
@@ -70,5 +71,7 @@ export default {
   'events: a GROUP_JOIN listener resumes partitions that have stayed': resumesAtJoin,
   'events: the scheduler of a pod that is cut off stops before another starts': ownerIsCutOff(true),
   'events: the scheduler of a pod that is cut off stops before another starts, without traffic': ownerIsCutOff(false),
+  'events: the scheduler of a pod that is cut off stops before another starts, while a handler waits in heartbeat()':
+    ownerIsCutOff(true, { eachBatch: oneByOne(500, ({ heartbeat }) => heartbeat()) }),
   'events: a scheduler starts again after an outage that has outlasted the session': outageOutlastsSession,
 } satisfies Scripts
