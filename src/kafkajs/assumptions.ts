@@ -1,3 +1,19 @@
+/** The keys of the requests that the package's loop lets kafkajs encode, under kafkajs' names for them. */
+export const encodedByKafkaJS = {
+  ListOffsets: 2,
+  Metadata: 3,
+  OffsetFetch: 9,
+  GroupCoordinator: 10,
+  JoinGroup: 11,
+  Heartbeat: 12,
+  LeaveGroup: 13,
+  SyncGroup: 14,
+  DescribeGroups: 15,
+  ListGroups: 16,
+  ApiVersions: 18,
+  DeleteGroups: 42,
+}
+
 /**
  * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must
  * exist. They are checked before the package takes over a consumer. If a property is missing, the warning
@@ -11,7 +27,10 @@ const assumptions = {
   modules: [
     ...['Runner', 'Batch', 'Decoder', 'decodeMessageSet'],
     ...['compression.lookupCodecByAttributes', 'protocolErrors.createErrorFromCode'],
-    ...['protocol.requests', 'protocol.lookup', 'Authenticator.prototype.authenticate'],
+    ...Object.keys(encodedByKafkaJS).flatMap(name =>
+      ['versions', 'protocol'].map(key => `protocol.requests.${name}.${key}`),
+    ),
+    ...['protocol.lookup', 'Authenticator.prototype.authenticate'],
     ...[
       'ConnectionPool',
       'defaultSocketFactory',

@@ -80,8 +80,8 @@ const inflatedSize = ({ attributes, bytes }: StoredBatch) =>
 
 /**
  * Inflates as many batches as fit into `maxInflatedBytes`. Setting zlib up takes longer than inflating a small batch,
- * so they are joined into one gzip file of several members, which saves a seventh of the time in the benchmark's row
- * `json-gzip`. Returns undefined if any is not plain, intact gzip. kafkajs' codec then either reads the first, or
+ * so they are joined into one gzip file of several members.
+ * Returns undefined if any is not plain, intact gzip. kafkajs' codec then either reads the first, or
  * rejects with the same error as in stock kafkajs.
  */
 function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): Buffer[] | undefined {

@@ -100,7 +100,7 @@ export class RecordReader {
 
   /**
    * Reads a header's name. Most records have the same header names as the previous record, and comparing the bytes with
-   * the cached name is much faster than decoding them: it saves a sixth of the time in the benchmark's row `json`.
+   * the cached name is much faster than decoding them.
    */
   private headerName(position: number): string {
     const length = this.varint()

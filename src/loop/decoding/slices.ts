@@ -1,9 +1,20 @@
 import type { FetchedPartition } from '../../cluster/requests'
+import type { Batch } from '../../kafkajs/batch'
 import type { DecodedMessage } from '../../kafkajs/internals'
-import type { Slice } from '../records/service'
 import { abortedBatches } from './aborted'
 import { batchAt, endOfBatch, flags, isLegacy, viewOf } from './batch-format'
 import { int64At } from './int64'
+
+/** Whole record batches from one Fetch response. */
+export interface Slice {
+  /** How many `messages` it has; null if only decoding can tell. */
+  readonly size: number | null
+  /** Decompresses with the codecs that are registered in kafkajs. Rejects if any of the record batches is damaged. */
+  decode(): Promise<Decoded>
+}
+
+/** The lists of kafkajs' `Batch`: all records, those from the fetch offset on, and those of them that a handler gets. */
+export type Decoded = Readonly<Record<'rawMessages' | 'messagesWithinOffset' | 'messages', Batch['messages']>>
 
 /** What the headers of a slice's record batches tell. */
 interface Headers {

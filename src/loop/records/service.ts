@@ -1,6 +1,7 @@
 import type { FetchedPartition, MemberIdentity, Offsets } from '../../cluster/requests'
 import type { Batch } from '../../kafkajs/batch'
 import type { Settings } from '../../kafkajs/settings'
+import type { Decoded, Slice } from '../decoding/slices'
 import type { Partition } from '../group/partitions'
 
 /** The options and handlers of the application ("the service"). `src/loop/run/service.ts` reads them from kafkajs. */
@@ -39,17 +40,6 @@ export interface RecordEvents {
   offsetOutOfRange(partition: Partition, offset: bigint, resetTo: bigint): void
   readReplicaChanged(partition: Partition, nodeId: number): void
 }
-
-/** Whole record batches from one Fetch response. */
-export interface Slice {
-  /** How many `messages` it has; null if only decoding can tell. */
-  readonly size: number | null
-  /** Decompresses with the codecs that are registered in kafkajs. Rejects if any of the record batches is damaged. */
-  decode(): Promise<Decoded>
-}
-
-/** The lists of kafkajs' `Batch`: all records, those from the fetch offset on, and those of them that a handler gets. */
-export type Decoded = Readonly<Record<'rawMessages' | 'messagesWithinOffset' | 'messages', Batch['messages']>>
 
 export interface BatchSummary {
   readonly partition: Partition

@@ -1,6 +1,7 @@
 import { errorCodes } from '../../cluster/codes'
 import { retriableError } from '../../cluster/failures'
 import type { Broker, MetadataResponse, OffsetsResponse, PartitionResults } from '../../cluster/requests'
+import { encodedByKafkaJS as apiKeys } from '../../kafkajs/assumptions'
 import type { Modules } from '../../kafkajs/internals'
 import { type Api, type Call, callOf, type Send, type Versions } from './call'
 import { epochEndsApi, epochEndsCall } from './epoch-ends'
@@ -10,20 +11,6 @@ import { metadataApi, metadataCall } from './metadata'
 import { offsetCommitApi, readOffsetCommitResponse, writeOffsetCommit } from './offset-commit'
 import { stableOffsetsApi, stableOffsetsCall } from './stable-offsets'
 
-/** The keys of the requests that kafkajs encodes, under its names for them. */
-const apiKeys = {
-  ListOffsets: 2,
-  Metadata: 3,
-  OffsetFetch: 9,
-  GroupCoordinator: 10,
-  JoinGroup: 11,
-  Heartbeat: 12,
-  LeaveGroup: 13,
-  SyncGroup: 14,
-  DescribeGroups: 15,
-  ListGroups: 16,
-  DeleteGroups: 42,
-}
 /** kafkajs lets a Fetch take this much longer than its `maxWaitTime`, even if that exceeds `requestTimeout`. */
 const networkDelayMs = 100
 /** FETCH_SESSION_ID_NOT_FOUND and INVALID_FETCH_SESSION_EPOCH, which only call for a new session. */

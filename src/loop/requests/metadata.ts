@@ -58,8 +58,7 @@ interface Node {
 
 /**
  * Returns a reader for lists of broker ids. Every member reads the metadata of all partitions of its topics, and a
- * cluster has few different lists of replicas. So equal lists are one array, which nobody may change. That lowers the
- * row "`creating`: peak memory of a process" of `bench:scale`.
+ * cluster has few different lists of replicas. So equal lists are one array, which nobody may change.
  */
 function sharingLists(fields: Fields): () => number[] {
   const root: Node = { next: new Map() }

@@ -1,8 +1,8 @@
 import { listOf } from '../../cluster/by-topic'
 import type { MemberIdentity, Offsets } from '../../cluster/requests'
 import type { Runner } from '../../kafkajs/internals'
-import type { Reporter, Round } from '../../report/reporter'
-import { describeError } from '../../support/errors'
+import { guardListeners } from '../../report/listeners'
+import type { Round } from '../../report/reporter'
 import type { Group } from '../group/group'
 import type { Partition } from '../group/partitions'
 import type { BatchSummary, RecordEvents } from '../records/service'
@@ -21,19 +21,6 @@ const eventNames = {
   commit_offsets: 'consumer.commit_offsets',
 }
 type EventName = keyof typeof eventNames
-
-/** Calls `emit`. A listener's error is only logged, so that it cannot break a rebalance, a handler or a restart. */
-export function guardListeners(reporter: Reporter, emit: () => void): void {
-  try {
-    emit()
-  } catch (error) {
-    reporter.warnOnce(
-      'listener-failed',
-      { error: describeError(error) },
-      'A listener of a consumer event threw; the consumer goes on',
-    )
-  }
-}
 
 /** Emits the instrumentation events and log lines of a kafkajs consumer, with the payloads and texts of kafkajs. */
 export class Events implements RecordEvents {

@@ -2,9 +2,9 @@ import type { KafkaJSLogger } from '../../kafkajs/assigner-types'
 import type { CrashEvent, Runner } from '../../kafkajs/internals'
 import type { ServiceLife } from '../../kafkajs/service-life'
 import { wrap } from '../../kafkajs/steps'
+import { guardListeners } from '../../report/listeners'
 import type { Reporter } from '../../report/reporter'
 import type { HandOverResult } from '../../report/status'
-import { guardListeners } from './events'
 import type { Run } from './run'
 
 /** Leads kafkajs' `onCrash` to a disconnect without a restart. The application never sees this error. */

@@ -1,5 +1,6 @@
 import type { Batch } from '../../../kafkajs/batch'
-import type { BatchSummary, Decoded, Slice } from '../service'
+import type { Decoded, Slice } from '../../decoding/slices'
+import type { BatchSummary } from '../service'
 
 /** A slice that is decoded at most once. */
 export class CachedSlice {

@@ -4,6 +4,7 @@ import type { ByTopic, FetchedPartition, FetchSettings } from '../../../cluster/
 import type { Batch } from '../../../kafkajs/batch'
 import { unguarded } from '../../../support/background'
 import { Condition } from '../../../support/timing'
+import type { Decoded, Slice } from '../../decoding/slices'
 import { AssignedCalls } from '../../group/assigned-calls'
 import { Partition } from '../../group/partitions'
 import { pass, useFakeTimers } from '../../group/testing/fake-timers'
@@ -13,7 +14,7 @@ import type { Lookup } from '../positions/cursor'
 import { Seeks } from '../positions/seeks'
 import { Starts } from '../positions/starts'
 import { Retries } from '../retries'
-import type { Attempt, Decoded, Service, Slice } from '../service'
+import type { Attempt, Service } from '../service'
 import { RunState } from '../state'
 
 export const kafkaError: (code: number) => Error = require('kafkajs/src/protocol/error').createErrorFromCode
