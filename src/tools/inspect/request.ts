@@ -29,9 +29,7 @@ export function requestOf(group: LiveGroup, { claims, evenTopics, ...given }: As
       'STICKY_ERR_UNKNOWN_WEIGHTS',
       'the group has weights that cannot be read, so nothing can be predicted',
     )
-  // A file that needs nothing of the newer format stays readable for older releases.
-  const format = strategy === 'kafkajs' || weights ? formatVersion : 1
-  return { formatVersion: format, strategy, topics: group.specs, members, evenTopics, weights, partitionOrder }
+  return { formatVersion, strategy, topics: group.specs, members, evenTopics, weights, partitionOrder }
 }
 
 /** The strategy that has made the group's assignment. Undefined if the tools have no model of it. */

@@ -26,16 +26,15 @@ test.each(['eager.json', 'hand-over.json'])('no value in %s of 739ccd12 is lost'
   expect(JSON.parse(JSON.stringify(readRequest(read(released(name)))))).toEqual(JSON.parse(JSON.stringify(saved)))
 })
 
-// 739ccd12 ignores the fields that it does not know.
 test.each([
   ['current', 'hand-over.json'],
   ['joined', 'hand-over-joined.json'],
-])('--claims %s saves the fields that 739ccd12 reads, and the format', async (claims, name) => {
+])('--claims %s saves the same fields as 739ccd12, and the format', async (claims, name) => {
   const file = fileWith('')
   fakeCluster({ t: 1 }, groupOf({ a: { topics: ['t'], assigned: { t: [0] }, says: { version: 'v1' } } }))
   await inspect(`--claims ${claims} --save ${file}`)
   const [saved, old] = [read(file), read(released(name))]
-  expect(saved.formatVersion).toBe(1)
+  expect(saved.formatVersion).toBe(formatVersion)
   expect(Object.keys(saved)).toEqual(['formatVersion', ...Object.keys(old)])
   expect(Object.keys(saved.members[0])).toEqual(Object.keys(old.members[0]))
   expect(await run(`inspect --replay ${file}`)).toMatchObject({ status: 0 })
