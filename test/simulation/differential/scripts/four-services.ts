@@ -1,11 +1,10 @@
 // The rules for added partitions, tried on four ways to keep offsets. None of these services may skip a record, and only
 // one that never commits may repeat any.
 // `--script '^four services' --each` prints the figures.
-import { rebalanceEvents } from '../../driver/events'
 import type { RunOptions } from '../../driver/service'
 import { expectRepeatsOfAdded, readsAddedAgain } from '../added-repeats'
 import { after, at, none, range, sleep, topic } from '../helpers'
-import { stop } from '../pods'
+import { createPod, launch, stop } from '../pods'
 import type { Script, Scripts } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
@@ -19,7 +18,7 @@ const setupOf = ({ service, loop }: Kind, partitions: number): Setup => ({
   brokers: 3,
   partitions,
   assigner: loops[loop],
-  breaks: service === 'none' || loop === 'plain' ? { lost: atEnd, skipped: atEnd, foreignCommit: atEnd } : {},
+  breaks: service === 'none' || loop === 'plain' ? { lost: atEnd, skipped: atEnd } : {},
 })
 
 /** Returns a function that starts a pod, and resolves outside its process. */
@@ -27,12 +26,11 @@ function podsOf(sim: Testbed, { service, loop }: Kind) {
   const stored = new Map<number, string>()
   return async () => {
     const options = {
-      fromBeginning: false,
       metadataMaxAge: 20_000,
       maxWaitTimeInMs: 1000,
       defaultLoop: loop === 'plain',
     }
-    const pod = sim.service(options, rebalanceEvents)
+    const pod = createPod(sim, options)
     if (service === 'elsewhere')
       pod.on('GROUP_JOIN', ({ memberAssignment }) => {
         for (const id of memberAssignment[topic] ?? []) if (stored.has(id)) pod.consumer.seek(at(stored.get(id)!, id))
@@ -44,10 +42,7 @@ function podsOf(sim: Testbed, { service, loop }: Kind) {
         if (service === 'elsewhere') stored.set(payload.partition, after(payload).offset)
       },
     }
-    let hasStarted = false
-    void sim.spawn(pod, run, pod.name).then(() => (hasStarted = true))
-    await sim.until(() => hasStarted)
-    return pod
+    return launch(sim, pod, run)
   }
 }
 

@@ -106,6 +106,7 @@ const growsTwice: Script = async testbed => {
   await visit()
   await sleep(30_000).then(end)
   sim.check('repeated', sim.handled.filter(each => each.partition < 12 && each.offset < oldest).length, 0)
+  sim.check('partitionsRead', new Set(sim.handled.map(({ partition }) => partition)).size, 13)
 }
 
 /** A live view's pod is replaced, `minutes` after a growth. A call of onPartitionsAssigned would take long by then. */

@@ -81,7 +81,8 @@ const oneShardIsDown =
         : { eachMessage: ({ partition }) => work(partition, 1) }
     await sim.start(handler, { maxBytesPerPartition: 200 })
     await sleep(120_000)
-    sim.check('records', records, atLeast(0.5))
+    // The order of the partitions is random, so either side may meet one failure more, and end one batch earlier.
+    sim.check('records', records, (ours, stock) => ours >= stock - failMs / 200 - 10)
     await sleep(60_000)
     sim.expect({ crashes: 0 })
   }
@@ -163,11 +164,14 @@ export default {
   }),
   'turns: a backlog outlasts the quick failures of one partition, eachMessage': oneShardIsDown('eachMessage', 10),
   'turns: a backlog outlasts the quick failures of one partition, eachBatch': oneShardIsDown('eachBatch', 10),
-  'turns: slow failures leave the other partitions half of the time, eachMessage': oneShardIsDown(
+  'turns: slow failures leave the other partitions as much time as with stock, eachMessage': oneShardIsDown(
     'eachMessage',
     10_000,
   ),
-  'turns: slow failures leave the other partitions half of the time, eachBatch': oneShardIsDown('eachBatch', 10_000),
+  'turns: slow failures leave the other partitions as much time as with stock, eachBatch': oneShardIsDown(
+    'eachBatch',
+    10_000,
+  ),
   'turns: short runs reach partitions without a commit': shortRuns(1),
   'turns: short runs reach them on other brokers': shortRuns(3),
   'turns: the start of a partition on a silent broker holds others up for a second at most': besideSilentBroker,
