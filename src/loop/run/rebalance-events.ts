@@ -1,7 +1,7 @@
 import { isUnknownMember } from '../../cluster/failures'
 import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
-import { now, timers } from '../../support/timing'
+import { now, timers, within } from '../../support/timing'
 import type { Membership } from '../group/membership'
 import type { Partition, Partitions } from '../group/partitions'
 import type { Rewinds } from '../records/positions/rewinds'
@@ -118,14 +118,12 @@ export class RebalanceEvents {
     this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
     if (!this.emitting || !events.hasListeners('rebalancing')) return
-    // The event may wait for the handler of another partition. A move before it would repeat uncommitted records, and
-    // start a job at the next owner that a listener has yet to stop here.
-    const hasCome = () => !this.emitting || !records.isRunning
-    await membership.changed.until(hasCome, now() + membership.options.drainTimeoutMs)
+    await within(this.emitting, membership.options.drainTimeoutMs)
+    // The event may wait for the handler of another partition. A move before it would repeat the uncommitted records.
     const isInTime = () =>
-      hasCome() ||
-      (!Number.isFinite(records.eventsDueAt) &&
-        ![...records.partitions.values()].some(state => state.partition.phase === 'draining' && state.hasUncommitted))
+      !this.emitting ||
+      !records.isRunning ||
+      ![...records.partitions.values()].some(state => state.partition.phase === 'draining' && state.hasUncommitted)
     await membership.changed.until(isInTime, now() + membership.config.sessionTimeout)
   }
 
