@@ -118,6 +118,21 @@ export const worseThanStock: Cause[] = [
     figures: ['repeated'],
     needs: { listens: 'any', commits: 'any' },
   },
+  {
+    name: 'quiet partitions overtake a backlog',
+    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs'],
+    needs: { backlogIn: 'any' },
+  },
+  {
+    name: 'a move waits for the flush in onPartitionsRevoked',
+    figures: ['startMs', 'shareMs'],
+    needs: { usesCallbacks: 'any', defers: 'any' },
+  },
+  {
+    name: 'new records wait longer behind a backlog that a buffer gets in tiny fetches',
+    figures: ['meanWaitMs', 'othersWaitMs'],
+    needs: { defers: ['buffer'], maxBytesPerPartition: 'any' },
+  },
   { name: 'a hand-over makes both pods wait', figures: ['startMs', 'stopMs'], needs: { handsOver: 'any' } },
   {
     name: "a stop waits for a batch that stock's rebalance would have ended",

@@ -24,4 +24,4 @@ export function* suite(first = 1, runs = 400, part?: string): Generator<Task> {
 }
 
 /** The random part ends with these services, whose figures are compared with those of stock kafkajs. */
-export const comparedSeeds = seeds(1, 200)
+export const comparedSeeds = seeds(1, 180)

@@ -163,10 +163,16 @@ export class Pod {
     }, ms)
   }
 
-  /** Asks for finished records again. */
+  /** Asks for finished records again. The last seek wins, so it must not pass over what an earlier one has asked for. */
   seekBack(at: TopicPartition, to: number): void {
     const { world } = this.around
-    const offset = Math.max(to, world.sim.cluster.partition(at.topic, at.partition)!.start)
+    const unfinished = world
+      .recordsOf(partitionKey(at))
+      .findIndex(record => record?.isDue && record.doneAt === undefined)
+    const offset = Math.max(
+      unfinished < 0 ? to : Math.min(to, unfinished),
+      world.sim.cluster.partition(at.topic, at.partition)!.start,
+    )
     tryTo(() => {
       this.service.consumer.seek({ ...at, offset: String(offset) })
       world.wantsAgain(partitionKey(at), offset)

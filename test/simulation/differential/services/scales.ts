@@ -44,6 +44,8 @@ export function isWorse(name: Figure, ours: Figures, other: Figures, isStock: bo
   if (other.spins || (ours.spins && name !== 'spins')) return false
   // A side that leaves records out has had less to do, so its other figures say nothing.
   if (leftOut(other) > leftOut(ours) && name !== 'lost' && name !== 'crashes') return false
+  // The other side's new pod has got nothing in time, which is not better.
+  if ((name === 'startMs' || name === 'shareMs') && other[name] === 0) return false
   // The package sends heartbeats and fetches while handlers run, so only a busy loop counts against stock kafkajs.
   if (isStock && name === 'requests') return false
   const factor = !isStock ? 1.15 : name === 'events' ? 5 : 1.3
