@@ -1,9 +1,10 @@
 import { byName, nameOf } from '../cluster/by-topic'
 import type { Broker, FetchRequest } from '../cluster/requests'
-import type { KafkaJSCluster } from '../kafkajs/internals'
+import type { KafkaJSCluster, OffsetsQuery } from '../kafkajs/internals'
 import { type Step, viewOf } from '../kafkajs/steps'
 import { namesOf } from '../planner/partition-lists'
 import type { Round } from '../report/reporter'
+import { maxOf } from '../support/lists'
 import { now } from '../support/timing'
 import { type KafkaJSMetadata, requestMetadata } from './metadata'
 
@@ -37,6 +38,7 @@ export class Starts {
   /** The topics whose sizes have yet to be requested after the last round. */
   private unread: readonly string[] = []
   private recheckAt = 0
+  private coordinator: Broker | undefined
 
   constructor(
     private readonly metadata: Pick<KafkaJSMetadata, 'catchUp' | 'added'>,
@@ -52,6 +54,7 @@ export class Starts {
 
   synced({ before, assigned, afterLoss }: Round, topics: readonly string[], coordinator: Broker): void {
     const { added } = this.metadata
+    this.coordinator = coordinator
     const [had, has] = [new Set(namesOf(afterLoss ? [] : before)), new Set(namesOf(assigned))]
     for (const name of this.positions.keys()) if (!had.has(name) || !has.has(name)) this.positions.delete(name)
 
@@ -70,17 +73,22 @@ export class Starts {
   }
 
   private async readSizes(names: string[], sizes: Map<string, number>, coordinator: Broker): Promise<void> {
-    const { added } = this.metadata
-    const topics = []
     for (const { topic, partitionMetadata } of (await requestMetadata(coordinator, names)).topicMetadata) {
-      const size = partitionMetadata.length
-      added.noteSize(topic, size)
-      sizes.set(topic, size)
-      const partitions = partitionMetadata.map(({ partitionId }) => ({ partition: partitionId }))
-      if (size > (added.oldSize(topic) ?? size) && !this.committedTopics.has(topic)) topics.push({ topic, partitions })
+      this.metadata.added.noteSize(topic, partitionMetadata.length)
+      sizes.set(topic, partitionMetadata.length)
     }
-    // kafkajs asks only for the offsets of this member's partitions, and an idle member has none.
-    if (topics.length > 0) await this.watchOffsets(coordinator.offsetFetch({ groupId: this.groupId, topics }))
+  }
+
+  /** kafkajs asks only for the offsets of this member's partitions, and it may have had none of a topic that has grown. */
+  private lookForCommits(queries: readonly OffsetsQuery[]): Promise<unknown> | undefined {
+    const { added } = this.metadata
+    const topics = queries.flatMap(({ topic, partitions }) => {
+      const ids = partitions.map(({ partition }) => partition)
+      if (this.committedTopics.has(topic) || !ids.some(id => added.isNew(topic, id))) return []
+      return { topic, partitions: Array.from({ length: maxOf(ids) }, (_, partition) => ({ partition })) }
+    })
+    if (topics.length === 0 || !this.coordinator) return undefined
+    return this.watchOffsets(this.coordinator.offsetFetch({ groupId: this.groupId, topics })).catch(() => {})
   }
 
   /** Another member may have read what existed in the round before this one, and without commits nothing shows that. */
@@ -92,6 +100,8 @@ export class Starts {
   readonly fetchTopicsOffset: Step<KafkaJSCluster['fetchTopicsOffset']> = async (lookUp, queries) => {
     this.metadata.catchUp()
     const fromEnd = queries.filter(({ fromBeginning }) => !fromBeginning)
+    const looking = this.lookForCommits(fromEnd)
+    if (looking) await looking
     const added = fromEnd
       .map(({ topic, partitions }) => ({
         topic,
