@@ -27,9 +27,14 @@ const runtimes = {
   ],
 } as const
 
-test.each(Object.entries(runtimes))('members join and leave on %s', async (name, [bundle, version, file, flags]) => {
-  const command = [join(await installed(bundle, version), file), ...flags, kafkajsMember()]
-  const group = await startGroup({ topics: { [name]: 6 } })
-  await group.addWith('a', {}, command)
-  await group.visit({}, command)
-})
+// Their monotonic clocks begin with each process, so the ledger could not compare the times of two members.
+test.each(Object.entries(runtimes))(
+  'a member reads each record once on %s',
+  async (name, [bundle, version, file, flags]) => {
+    const command = [join(await installed(bundle, version), file), ...flags, kafkajsMember()]
+    const group = await startGroup({ topics: { [name]: 6 } })
+    await group.addWith('a', {}, command)
+    await group.settled()
+    await group.everyRecordOnce()
+  },
+)

@@ -148,7 +148,7 @@ describe('SASL mechanisms (needs Java and OpenSSL)', () => {
       await consumer.run({ eachMessage: async () => {} })
       validSeconds = -300
       await until('refused credentials', () => assignor!.status().credentialsRefused)
-      await until('a crash', () => crash, { timeoutMs: 90_000 })
+      await until('a crash', () => crash !== '')
     } finally {
       await consumer.disconnect()
     }

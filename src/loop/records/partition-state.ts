@@ -49,6 +49,8 @@ export class PartitionState {
    * buffer. The handler will probably do the same next time, so the partition is not prefetched meanwhile.
    */
   resolvesInPart = false
+  /** True from when `eachBatch` has returned without resolving or seeking, for as long as it `resolvesInPart`. */
+  needsWholeBatch = false
   /**
    * The sequence number of the partition's latest `Turn`. `WaitingPartitions` prefers the lowest. A new partition queues
    * behind the others, because its first call may wait for state to load. Those of one assignment get a random order, as

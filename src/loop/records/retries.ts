@@ -163,7 +163,10 @@ export class Retries {
     })
   }
 
-  /** Called at the end of a turn in which the handler has not failed, or only after `count` records had passed. */
+  /**
+   * Called at the end of a turn in which the handler has not failed, or only after `count` records had passed. An
+   * `eachBatch` that returns counts as one record, because it may have given up on its whole batch.
+   */
   passed(state: PartitionState, count: number): void {
     if (count === 1 && this.streaks.get(state)?.repeated) this.mayHaveGivenUp.add(state)
     else if (count > 0) this.mayHaveGivenUp.delete(state)

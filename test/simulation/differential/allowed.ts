@@ -153,4 +153,9 @@ export const worseThanRelease: Cause[] = [
     figures: ['meanWaitMs', 'othersWaitMs'],
     needs: { defers: ['queue'], maxBytes: 'any' },
   },
+  {
+    name: 'records wait while the coordinator takes no commits',
+    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
+    needs: { event: ['broker crash', 'broker restart', 'coordinator', 'cut'] },
+  },
 ]

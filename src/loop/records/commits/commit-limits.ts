@@ -4,8 +4,9 @@ import type { CommitQueue } from './commit-queue'
 
 /**
  * Limits the handled records that the coordinator has yet to accept, because the partition's next owner would repeat
- * those. No record starts while a commit is overdue, or has failed other than for a rebalance.
- * `autoCommitThreshold` holds whenever a commit is pending, as a silent coordinator looks like a quick one at first.
+ * those. No record starts while the coordinator does not answer a commit, which in kafkajs blocks the heartbeats between
+ * the records. With `autoCommit`, a refusal counts too, unless it is for a rebalance. `autoCommitThreshold` holds whenever
+ * a commit is pending, as a silent coordinator looks like a quick one at first.
  */
 export class CommitLimits {
   /** For each partition, at most how many of its resolved offsets are not accepted yet. Only with a threshold. */
@@ -56,7 +57,9 @@ export class CommitLimits {
   get areReached(): boolean {
     const { queue } = this
     if (queue.isEmpty) return false
-    return queue.stall === 'coordinator' || (this.run.service.autoCommit && this.isAtThreshold)
+    return (
+      queue.stall === 'silence' || (this.run.service.autoCommit && (queue.stall === 'refusal' || this.isAtThreshold))
+    )
   }
 
   get isAtThreshold(): boolean {

@@ -64,9 +64,9 @@ interface Pending extends Commit {
 export class CommitQueue {
   /**
    * Why commits do not get through; null if the last request was accepted, and none has become overdue since. `round`
-   * stands for REBALANCE_IN_PROGRESS: the coordinator is there, and takes the commit after the round.
+   * stands for REBALANCE_IN_PROGRESS, `refusal` for any other error in a response, and `silence` for no response.
    */
-  stall: 'round' | 'coordinator' | null = null
+  stall: 'round' | 'refusal' | 'silence' | null = null
   /** Null if a request has been accepted in full since the last rejection; undefined before either has happened. */
   lastRejection: CommitRejection | null | undefined
   /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */
@@ -193,7 +193,8 @@ export class CommitQueue {
     }
     this.overdue.end(watched)
     const accepted = commits.filter((_, i) => !errors[i])
-    if (accepted.length < commits.length) this.stall = errors.some(isRebalancing) ? 'round' : 'coordinator'
+    if (accepted.length < commits.length)
+      this.stall = errors.some(isRebalancing) ? 'round' : errors.some(typeOf) ? 'refusal' : 'silence'
     else {
       this.stall = null
       this.usualMs = Math.min(now() - sentAt, maxUsualMs)
@@ -213,7 +214,7 @@ export class CommitQueue {
   }
 
   private readonly becameOverdue = (): void => {
-    this.stall = 'coordinator'
+    this.stall = 'silence'
     this.run.inBackground(() => this.waits.update())
   }
 

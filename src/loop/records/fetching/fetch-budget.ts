@@ -9,6 +9,7 @@ const spared = 1 / 16
 interface Buffered {
   readonly buffer: Pick<FetchBuffer, 'bytes' | 'waitingBytes' | 'isEmpty' | 'mayHaveBacklog' | 'keepsUp'>
   readonly resolvesInPart: boolean
+  readonly needsWholeBatch?: boolean
 }
 
 /** The partitions of one broker, and the figures that decide how much more may be fetched from that broker. */
@@ -56,8 +57,7 @@ export function fetchBudget<State extends Buffered>(
   // get less than `maxBytes` together. A broker even passes over a partition whose limit is below its next one.
   const fedAtOnce = Math.min(concurrency, states.filter(({ buffer }) => buffer.mayHaveBacklog).length)
   const share = Math.ceil(limit / fedAtOnce / (recordBatchBytes || 1)) * (recordBatchBytes || 1)
-  // A handler that leaves records unresolved may need a whole batch to resolve any.
-  const isShared = fedAtOnce > 1 && !states.some(({ resolvesInPart }) => resolvesInPart)
+  const isShared = fedAtOnce > 1 && !states.some(({ needsWholeBatch }) => needsWholeBatch)
   const batchBytes = isShared ? Math.min(maxBytesPerPartition, share) : maxBytesPerPartition
   const unit = Math.max(Math.min(batchBytes, limit), recordBatchBytes, 1)
   const expected =

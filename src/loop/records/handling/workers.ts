@@ -146,7 +146,7 @@ export class Workers {
         ? turn.eachBatch(open)
         : turn.eachMessage(open, () => !this.waiting.isEmpty))
       if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'returned')
-      this.retries.passed(state, handled.size)
+      this.retries.passed(state, callsEachBatch ? 1 : handled.size)
       if (handled.size > 0) this.batchesSinceCommit += handled.size / open.size
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
