@@ -144,6 +144,12 @@ test.each<[string, (fake: InBatch) => unknown, bigint]>([
 test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
   ['active', true, [resolveFirst], [false, false, false]],
   ['active, and waited for by events', true, [({ run }) => (run.eventsDueAt = now())], [false, false, true]],
+  [
+    'waited for by events without a session',
+    true,
+    [({ run }) => (run.eventsDueAt = now()), ({ membership }) => (membership.hasSession = false)],
+    [true, true, true],
+  ],
   ['lost', true, [lose], [true, true, true]],
   ['lost after the handler has returned', true, [lose, ({ run }) => run.turns.clear()], [false, false, false]],
   ['revoked', true, [revoke], [false, false, false]],

@@ -156,6 +156,7 @@ export function fakeRun(options: Options = {}) {
     mayConsume: true,
     mayCommit: true,
     hasLease: true,
+    hasSession: true,
     isAlive: true,
     isHeartbeatLate: false,
     catchUpHeartbeat: jest.fn(async () => {}),
