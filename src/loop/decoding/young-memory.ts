@@ -3,8 +3,6 @@
 
 /** Smaller buffers are not worth it. */
 export const minBytes = 2 ** 15
-/** More than a decoded record takes on the heap. */
-const recordBytes = 1000
 
 /**
  * Takes the memory away from a large buffer, which is empty afterwards, and returns its first `length` bytes. Undefined
@@ -33,8 +31,10 @@ const sink: unknown[] = []
 
 /**
  * Young objects are collected only when they fill their part of the heap, and a few large records hardly fill it. So
- * this allocates as much there as they take outside. That halves the CPU time in the benchmark's row `large`.
+ * this allocates as much there as they take outside. That saves a third of the CPU time in the benchmark's row `large`.
+ * With smaller records it would only make the heap grow.
  */
 export function paceCollections(bytes: number, records: number): void {
-  for (let left = bytes - records * recordBytes; left >= minBytes; left -= minBytes) sink[0] = new Array(minBytes / 8)
+  if (bytes < records * minBytes) return
+  for (let left = bytes; left >= minBytes; left -= minBytes) sink[0] = new Array(minBytes / 8)
 }

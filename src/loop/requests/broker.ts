@@ -3,7 +3,7 @@ import { retriableError } from '../../cluster/failures'
 import type { Broker, MetadataResponse, OffsetsResponse, PartitionResults } from '../../cluster/requests'
 import { encodedByKafkaJS as apiKeys } from '../../kafkajs/assumptions'
 import type { Modules } from '../../kafkajs/internals'
-import { type Api, type Call, callOf, type Send, type Versions } from './call'
+import { type Api, type Call, callOf, type Send, type Versions, whole } from './call'
 import { epochEndsApi, epochEndsCall } from './epoch-ends'
 import { fetchApi, writeFetch } from './fetch-request'
 import { readFetchResponse } from './fetch-response'
@@ -100,12 +100,12 @@ export function brokerOf(line: Line): Broker {
     offsetCommit(request) {
       const api = best(offsetCommitApi)
       const body: Call['body'] = writer => writeOffsetCommit(writer, request, api.apiVersion)
-      return send({ api, body, decode: readOffsetCommitResponse, parse })
+      return send({ api, body, read: whole(readOffsetCommitResponse), parse })
     },
     fetch(request) {
       const api = best(fetchApi)
       const body: Call['body'] = writer => writeFetch(writer, request, api.apiVersion)
-      return send({ api, body, decode: readFetchResponse, parse, waitMs: request.maxWaitTime + networkDelayMs })
+      return send({ api, body, read: readFetchResponse, parse, waitMs: request.maxWaitTime + networkDelayMs })
     },
   }
 }

@@ -10,13 +10,31 @@ export interface Api {
 /** By API key, the versions that a broker supports. */
 export type Versions = Record<number, { minVersion: number; maxVersion: number }>
 
+/** Reads a response's body as it arrives. Only `end()` may throw. */
+export interface BodyReader<Decoded> {
+  /** The piece is overwritten after this call. */
+  add(piece: Buffer): void
+  end(): Decoded
+}
+
+/** Reads a response when all of it has arrived. Its size is not trusted: a port that is not Kafka's announces gigabytes. */
+export const whole =
+  <Decoded>(decode: (bytes: Buffer, version: number) => Decoded) =>
+  (version: number): BodyReader<Decoded> => {
+    const pieces: Buffer[] = []
+    return {
+      add: piece => void pieces.push(Buffer.from(piece)),
+      end: () => decode(pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces), version),
+    }
+  }
+
 /** One request, and how to read its response. */
 export interface Call<Decoded extends object = object, Response = Decoded> {
   readonly api: Api
   /** Writes the request's body. kafkajs' encoders give its bytes instead, a microtask later. */
   readonly body: ((writer: Writer) => void) | Promise<Buffer>
-  /** The pieces of the response are overwritten once this has returned. */
-  decode(pieces: readonly Buffer[], version: number): Decoded | Promise<Decoded>
+  /** Begins to read the response. `size` includes its correlation id. */
+  read(version: number, size: number): BodyReader<Decoded | Promise<Decoded>>
   /** Turns error codes into errors. */
   parse?(decoded: Decoded): Response | Promise<Response>
   /** For how long the request lets the broker hold the response back. */
@@ -35,7 +53,7 @@ export const callOf = <Response extends object>({
 }: ProtocolRequest): Call<Response> => ({
   api: request,
   body: request.encode().then(({ buffer }) => buffer),
-  decode: pieces => response.decode(Buffer.concat(pieces)) as Promise<Response>,
+  read: whole(bytes => response.decode(bytes) as Promise<Response>),
   parse: decoded => response.parse(decoded) as Promise<Response>,
   waitMs: requestTimeout,
 })

@@ -1,6 +1,6 @@
 import { errorCodes } from '../../cluster/codes'
 import type { Broker, EpochEndsResponse } from '../../cluster/requests'
-import type { Call } from './call'
+import { type Call, whole } from './call'
 import { Fields } from './response-fields'
 
 /** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */
@@ -32,12 +32,12 @@ export const epochEndsCall = ({ topics }: Request): Call<EpochEndsResponse> => (
       for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
     })
   },
-  decode,
+  read: whole(decode),
   parse,
 })
 
-function decode(pieces: readonly Buffer[]) {
-  const fields = new Fields(pieces)
+function decode(bytes: Buffer) {
+  const fields = new Fields(bytes)
   const readPartition = () => {
     const [errorCode, partition, epoch, end] = [fields.int16(), fields.int32(), fields.int32(), fields.int64()]
     return {

@@ -29,8 +29,18 @@ function response(version: number, ...records: Buffer[]): Buffer {
   return bytes.writeBytes(Buffer.concat(records)).buffer
 }
 
-const partitionOf = (...records: Buffer[]) =>
-  readFetchResponse(response(11, ...records), 11).responses[0]!.partitions[0]
+/** Reads a response in pieces of `size` bytes, and overwrites each afterwards. */
+function read(bytes: Buffer, version: number, size = bytes.length) {
+  const reader = readFetchResponse(version, 4 + bytes.length)
+  for (let at = 0; at < bytes.length; at += size) {
+    const piece = Buffer.from(bytes.subarray(at, at + size))
+    reader.add(piece)
+    piece.fill(0xff)
+  }
+  return reader.end()
+}
+
+const partitionOf = (...records: Buffer[]) => read(response(11, ...records), 11).responses[0]!.partitions[0]
 
 test.each([...Array(12).keys()])('version %i is read as kafkajs reads it', async version => {
   const bytes = response(version, legacyMessage())
@@ -44,7 +54,7 @@ test.each([...Array(12).keys()])('version %i is read as kafkajs reads it', async
     preferredReadReplica: expected.preferredReadReplica ?? -1,
     nextOffset: BigInt(expected.messages[0].offset) + 1n,
   }
-  expect(readFetchResponse(bytes, version)).toMatchObject({
+  expect(read(bytes, version)).toMatchObject({
     clientSideThrottleTime: stock.clientSideThrottleTime ?? 0,
     responses: [{ topic: 'orders', partitions: [partition] }],
   })
@@ -66,17 +76,22 @@ test("a partition's records can be transferred to a worker exactly if kafkajs' r
   for (let size = (Buffer.poolSize >>> 1) - 4; size < (Buffer.poolSize >>> 1) + 4; size++) {
     // kafkajs joins what it has read from the socket. The response follows its size and its correlation id.
     const received = Buffer.concat([Buffer.alloc(8), small], size)
-    const { records } = readFetchResponse(received.subarray(8), 11).responses[0]!.partitions[0]!
+    const { records } = read(received.subarray(8), 11).responses[0]!.partitions[0]!
     expect([size, isTransferable(records)]).toEqual([size, isTransferable(received)])
   }
 })
 
-test('a response is read alike wherever it is cut into pieces', async () => {
-  const bytes = response(11, await emptied(10), await emptied(13), (await emptied(16)).subarray(0, 20))
-  const whole = readFetchResponse(bytes, 11)
-  for (let size = 1; size < bytes.length; size++) {
-    const pieces = Array.from({ length: bytes.length / size + 1 }, (_, i) => bytes.subarray(i * size, (i + 1) * size))
-    expect(readFetchResponse(pieces, 11)).toEqual(whole)
+test.each([0, 1, 4, 5, 7, 11])('version %i is read alike wherever it is cut into pieces', async version => {
+  const bytes = response(version, await emptied(10), await emptied(13), (await emptied(16)).subarray(0, 20))
+  for (let size = 1; size < bytes.length; size++) expect(read(bytes, version, size)).toEqual(read(bytes, version))
+})
+
+test('a response that ends early or is damaged throws only at its end', async () => {
+  const bytes = response(11, await emptied(10))
+  for (let at = 0; at < bytes.length; at++) {
+    expect(() => read(bytes.subarray(0, at), 11)).toThrow(RangeError)
+    for (const byte of [0, 5, 0x7f, 0xff])
+      readFetchResponse(11, 4 + bytes.length).add(Buffer.from(bytes).fill(byte, at, at + 1))
   }
 })
 

@@ -1,60 +1,89 @@
-import { type FetchedPartition, noRecords } from '../../cluster/requests'
+import { type FetchedPartition, type FetchResponse, noRecords } from '../../cluster/requests'
 import { batchAt } from '../decoding/batch-format'
-import { Fields } from './response-fields'
+import type { BodyReader } from './call'
+import { ArrivingFields } from './response-fields'
 
-/** The size and the correlation id, which precede a response's body. */
-const responseHeaderBytes = 8
+const sizeBytes = 4
 const logStartOffsetBytes = 8
+const abortedBytes = 16
 
 /**
  * Parses a Fetch response of versions 0 to 11, and leaves its records encoded. kafkajs' own decoder is not used for two
  * reasons. It decompresses the records of all partitions at once, which takes much memory. And it drops a batch that
  * compaction has emptied, including the offsets in its header, so the consumer fetches that same batch for ever.
+ *
+ * Each partition's records go straight from the socket's buffer into one of their own. So the response is never in memory
+ * twice, and no slow partition keeps the records of others alive.
  */
-export function readFetchResponse(bytes: Buffer | readonly Buffer[], version: number) {
-  const fields = new Fields(bytes)
-  const { size } = fields
+export function readFetchResponse(version: number, size: number): BodyReader<FetchResponse> {
+  const fields = new ArrivingFields()
+  const parsing = parse(fields, version, size)
+  let response: FetchResponse | undefined
+  const goOn = () => void (response ??= parsing.next().value)
+  return {
+    add: piece => void (response || fields.lend(piece, goOn)),
+    end() {
+      if (!response) throw new RangeError('The response to a Fetch ends early')
+      return response
+    },
+  }
+}
+
+/** Yields whenever it needs more bytes than have arrived. */
+function* parse(fields: ArrivingFields, version: number, size: number): Generator<undefined, FetchResponse> {
   // A handler cannot transfer a value to a worker if that lies in Node's shared buffer pool. kafkajs' values lie there
   // only if the whole response is small, so the copy of a partition's records must not depend on its own size.
-  const isPooled = responseHeaderBytes + size < Buffer.poolSize >>> 1
-  const allocate = isPooled ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
+  const allocate = sizeBytes + size < Buffer.poolSize >>> 1 ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
+  const since = (first: number, bytes: number) => (version >= first ? bytes : 0)
 
-  const readPartition = (): FetchedPartition & { errorCode: number } => {
-    const partition = fields.int32()
-    const errorCode = fields.int16()
-    const highWatermark = fields.int64()
-    const lastStableOffset = version >= 4 ? fields.int64() : -1n
-    if (version >= 5) fields.skip(logStartOffsetBytes)
-    const abortedTransactions = version >= 4 ? fields.array(readAborted) : []
-    const preferredReadReplica = version >= 11 ? fields.int32() : -1
-    const length = Math.min(fields.int32(), size)
-    // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
-    const { records, nextOffset, firstEpoch, lastEpoch } =
-      length > 0 ? wholeBatches(fields.copyTo(allocate(length)), allocate) : noRecords
-    return {
-      partition,
-      errorCode,
-      highWatermark,
-      lastStableOffset,
-      abortedTransactions,
-      preferredReadReplica,
-      records,
-      nextOffset,
-      firstEpoch,
-      lastEpoch,
-    }
-  }
-
+  while (fields.left < since(1, 4) + since(7, 6) + 4) yield
   const throttleTime = version >= 1 ? fields.int32() : 0
   const errorCode = version >= 7 ? fields.int16() : 0
   const sessionId = version >= 7 ? fields.int32() : 0
-  const responses = fields.array(() => ({ topic: fields.string(), partitions: fields.array(readPartition) }))
+  const responses: FetchResponse['responses'][number][] = []
+  for (let topics = fields.int32(); topics > 0; topics--) {
+    while (fields.left < 2) yield
+    const nameLength = Math.max(0, fields.int16())
+    while (fields.left < nameLength + 4) yield
+    const partitions: (FetchedPartition & { errorCode: number })[] = []
+    responses.push({ topic: fields.string(nameLength), partitions })
+    for (let count = fields.int32(); count > 0; count--) {
+      while (fields.left < 14 + since(4, 12) + since(5, logStartOffsetBytes)) yield
+      const partition = fields.int32()
+      const errorCode = fields.int16()
+      const highWatermark = fields.int64()
+      const lastStableOffset = version >= 4 ? fields.int64() : -1n
+      fields.skip(since(5, logStartOffsetBytes))
+      const abortedTransactions = []
+      for (let aborted = version >= 4 ? fields.int32() : 0; aborted > 0; aborted--) {
+        while (fields.left < abortedBytes) yield
+        abortedTransactions.push({ producerId: String(fields.int64()), firstOffset: String(fields.int64()) })
+      }
+      while (fields.left < since(11, 4) + 4) yield
+      const preferredReadReplica = version >= 11 ? fields.int32() : -1
+      const length = Math.min(fields.int32(), size)
+      const bytes = length > 0 ? allocate(length) : null
+      if (bytes) for (let at = fields.copyTo(bytes, 0); at < length; at += fields.copyTo(bytes, at)) yield
+      const { records, nextOffset, firstEpoch, lastEpoch } = bytes ? wholeBatches(bytes, allocate) : noRecords
+      partitions.push({
+        partition,
+        errorCode,
+        highWatermark,
+        lastStableOffset,
+        abortedTransactions,
+        preferredReadReplica,
+        records,
+        nextOffset,
+        firstEpoch,
+        lastEpoch,
+      })
+    }
+  }
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
   // client has to wait for the throttle time (KIP-219), which `Wire` does if `clientSideThrottleTime` is set.
-  return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, errorCode, sessionId, responses, toJSON }
+  const response = { clientSideThrottleTime: version >= 8 ? throttleTime : 0, errorCode, sessionId, responses, toJSON }
+  return response
 }
-
-const readAborted = (fields: Fields) => ({ producerId: String(fields.int64()), firstOffset: String(fields.int64()) })
 
 /** kafkajs logs the response if KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS is set, and JSON cannot express a bigint. */
 function toJSON(this: { responses: unknown }): unknown {
@@ -81,7 +110,9 @@ function wholeBatches(
   }
   if (last < 0) return noRecords
   const isLegacy = bytes[batchAt.magic]! < 2
-  const delta = isLegacy ? 0 : bytes.readInt32BE(last + batchAt.lastOffsetDelta)
+  // The decoder reports a batch that is shorter than its header.
+  const delta =
+    isLegacy || last + batchAt.firstTimestamp > bytes.length ? 0 : bytes.readInt32BE(last + batchAt.lastOffsetDelta)
   let records = end < bytes.length ? bytes.subarray(0, end) : bytes
   // The limits of memory count only the whole batches, so a large rest must not stay alive with them.
   if (bytes.length - end > end / 4) records = allocate(end).fill(records)

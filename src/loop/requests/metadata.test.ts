@@ -26,12 +26,18 @@ function responseOf(partitions: number[][][], version: number): Buffer {
   return Buffer.from(writer.written)
 }
 
+function read(bytes: Buffer) {
+  const reader = metadataCall([], true).read(7, bytes.length)
+  reader.add(bytes)
+  return reader.end()
+}
+
 test('reads what kafkajs reads of version 6, and the leader epochs', async () => {
   const list = fc.array(fc.nat(2), { maxLength: 3 })
   const isSame = fc.asyncProperty(fc.array(fc.tuple(list, list, list)), async partitions => {
     const expected = await stock({}).response.decode(responseOf(partitions, 6))
     for (const each of expected.topicMetadata[0].partitionMetadata) each.leaderEpoch = 40 + each.partitionId
-    expect({ ...metadataCall([], true).decode([responseOf(partitions, 7)], 7), throttleTime: 0 }).toEqual(expected)
+    expect({ ...read(responseOf(partitions, 7)), throttleTime: 0 }).toEqual(expected)
   })
   await fc.assert(isSame, { seed: 1 })
 })
@@ -49,7 +55,7 @@ test.each([
 
 test('partitions with equal replicas share one list', async () => {
   const lists = [[1, 2], [1], []]
-  const { topicMetadata } = await metadataCall([], true).decode([responseOf([lists, lists], 7)], 7)
+  const { topicMetadata } = await read(responseOf([lists, lists], 7))
   const [first, second] = topicMetadata[0]!.partitionMetadata
   expect(second!.replicas).toBe(first!.replicas)
 })

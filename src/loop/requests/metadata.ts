@@ -1,5 +1,5 @@
 import type { MetadataResponse } from '../../cluster/requests'
-import type { Call } from './call'
+import { type Call, whole } from './call'
 import { Fields } from './response-fields'
 
 /** kafkajs knows the versions up to 6. This one adds the leader epochs (KIP-320). */
@@ -14,11 +14,11 @@ export const metadataCall = (topics: readonly string[], mayCreate: boolean): Cal
     else writer.int32(allTopics)
     writer.boolean(Boolean(mayCreate))
   },
-  decode,
+  read: whole(decode),
 })
 
-function decode(pieces: readonly Buffer[]) {
-  const fields = new Fields(pieces)
+function decode(bytes: Buffer) {
+  const fields = new Fields(bytes)
   const brokerIds = sharingLists(fields)
   // The properties are in the order of the fields in the response.
   const readPartition = () => ({

@@ -42,6 +42,5 @@ test.each(versions)('a response of version %i is read as kafkajs reads it', asyn
   const { responses, clientSideThrottleTime = 0 } = await stock
     .protocol({ version })(commitOf(''))
     .response.decode(bytes)
-  const pieces = [...bytes].map(byte => Buffer.of(byte))
-  expect(readOffsetCommitResponse(pieces, version)).toEqual({ responses, clientSideThrottleTime })
+  expect(readOffsetCommitResponse(bytes, version)).toEqual({ responses, clientSideThrottleTime })
 })

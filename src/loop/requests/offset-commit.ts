@@ -24,7 +24,7 @@ export function writeOffsetCommit(writer: Writer, request: MemberIdentity & Offs
   })
 }
 
-export function readOffsetCommitResponse(bytes: Buffer | readonly Buffer[], version: number) {
+export function readOffsetCommitResponse(bytes: Buffer, version: number) {
   const fields = new Fields(bytes)
   const throttleTime = version >= 3 ? fields.int32() : 0
   const readPartition = () => ({ partition: fields.int32(), errorCode: fields.int16() })

@@ -1,52 +1,32 @@
 /**
- * Reads the fields of a response, one after another. The response may be in pieces. If the bytes end too soon, reading
- * a number or a length throws a RangeError, whereas the other methods return the bytes that are there.
+ * Reads the fields of a response, one after another. If the bytes end too soon, reading a number or a length throws a
+ * RangeError, whereas a string is cut short.
  */
 export class Fields {
-  private readonly pieces: readonly Buffer[]
-  private bytes: Buffer
-  private nextPiece = 1
-  private at = 0
+  protected at = 0
 
-  constructor(response: Buffer | readonly Buffer[]) {
-    this.pieces = Array.isArray(response) ? response : [response]
-    this.bytes = this.pieces[0]!
-  }
-
-  get size(): number {
-    let size = 0
-    for (const piece of this.pieces) size += piece.length
-    return size
-  }
+  constructor(protected bytes: Buffer) {}
 
   /** Advances the read position by a field of `size` bytes, and returns where that field begins in `bytes`. */
   skip(size: number): number {
-    while (this.at + size > this.bytes.length && this.nextPiece < this.pieces.length) {
-      this.bytes = Buffer.concat([this.bytes.subarray(this.at), this.pieces[this.nextPiece++]!])
-      this.at = 0
-    }
     this.at += size
     return this.at - size
   }
 
   uint8(): number {
-    const at = this.skip(1)
-    return this.bytes.readUInt8(at)
+    return this.bytes.readUInt8(this.skip(1))
   }
 
   int16(): number {
-    const at = this.skip(2)
-    return this.bytes.readInt16BE(at)
+    return this.bytes.readInt16BE(this.skip(2))
   }
 
   int32(): number {
-    const at = this.skip(4)
-    return this.bytes.readInt32BE(at)
+    return this.bytes.readInt32BE(this.skip(4))
   }
 
   int64(): bigint {
-    const at = this.skip(8)
-    return this.bytes.readBigInt64BE(at)
+    return this.bytes.readBigInt64BE(this.skip(8))
   }
 
   /** A null string is read as an empty one. */
@@ -60,16 +40,33 @@ export class Fields {
     for (let left = this.int32(); left > 0; left--) items.push(read(this))
     return items
   }
+}
 
-  /** Fills `target` with the next bytes, and returns the part of it that they have filled. */
-  copyTo(target: Buffer): Buffer {
-    for (let filled = 0; ; this.bytes = this.pieces[this.nextPiece++]!, this.at = 0) {
-      const count = this.bytes.copy(target, filled, this.at)
-      this.at += count
-      filled += count
-      if (filled === target.length) return target
-      if (this.nextPiece === this.pieces.length) return target.subarray(0, filled)
-    }
+/** The fields of a response that is still arriving. */
+export class ArrivingFields extends Fields {
+  constructor() {
+    super(Buffer.alloc(0))
+  }
+
+  get left(): number {
+    return this.bytes.length - this.at
+  }
+
+  /** Calls `read` with the piece appended, and then copies what that has left over. */
+  lend(piece: Buffer, read: () => void): void {
+    this.bytes = this.left > 0 ? Buffer.concat([this.bytes, piece]) : piece
+    this.at = 0
+    read()
+    if (this.left === 0) return
+    this.bytes = Buffer.from(this.bytes.subarray(this.at))
+    this.at = 0
+  }
+
+  /** Copies as many bytes as are left into `target`, from `at` on. Returns their number. */
+  copyTo(target: Buffer, at: number): number {
+    const count = this.bytes.copy(target, at, this.at)
+    this.at += count
+    return count
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Broker, OffsetsResponse } from '../../cluster/requests'
-import type { Call } from './call'
+import { type Call, whole } from './call'
 import { FlexibleFields } from './response-fields'
 
 /** Version 7 came with Kafka 2.5. It is the first with `require_stable`. */
@@ -25,11 +25,11 @@ export const stableOffsetsCall = ({ groupId, topics }: Request): Call<OffsetsRes
     writer.boolean(true)
     writer.unsignedVarint(noTags)
   },
-  decode,
+  read: whole(decode),
 })
 
-function decode(pieces: readonly Buffer[]) {
-  const fields = new FlexibleFields(pieces)
+function decode(bytes: Buffer) {
+  const fields = new FlexibleFields(bytes)
   // The properties are in the order of the fields in the response.
   const readPartition = () => ({
     partition: fields.int32(),

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import { expect, jest, test } from '@jest/globals'
+import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
+import { whole } from '../requests/call'
 import { ResponseFrames } from './response-frames'
 
 const ids = [0, 1, 2, 3]
@@ -24,16 +25,13 @@ const feeds: Record<string, Feed> = {
 
 /** Returns the responses that are found in `stream`, if the socket cuts it at these places. */
 function responsesOf(cuts: number[], feed: Feed) {
-  const responses: { id: number; size: number; body: Buffer; pieces: Buffer[] }[] = []
-  const note = (id: number, size: number, pieces: Buffer[]) =>
-    responses.push({ id, size, body: Buffer.concat(pieces), pieces })
-  const [frames, other] = [
-    new ResponseFrames(() => {}, note),
-    new ResponseFrames(
-      () => {},
-      () => {},
-    ),
-  ]
+  const responses: { id: number; size: number; body: Buffer }[] = []
+  const receive = (id: number, size: number) => whole(body => responses.push({ id, size, body }))(0)
+  const frames = new ResponseFrames(() => {}, receive)
+  const other = new ResponseFrames(
+    () => {},
+    () => ({ add() {}, end() {} }),
+  )
   for (const [i, from] of [0, ...cuts].entries()) {
     feed(frames, stream.subarray(from, cuts[i]))
     // Another socket reads in between.
@@ -55,33 +53,11 @@ test.each(Object.entries(feeds))('responses that are read %s are whole and in or
   ),
 )
 
-test('the chunks of a response are not copied', () => {
-  const { pieces } = responsesOf([10, 20], feeds['in chunks']!)[0]!
-  expect(pieces.map(({ byteOffset }) => byteOffset - stream.byteOffset)).toEqual([8, 10, 20])
-})
-
-test('responses that take several reads use the same memory, in one piece each', () => {
-  const [first, second] = responsesOf([10, 20, 40], feeds['into its own buffers']!)
-  expect([first!.pieces.length, second!.pieces.length]).toEqual([1, 1])
-  expect(second!.pieces[0]!.buffer).toBe(first!.pieces[0]!.buffer)
-})
-
-test('no memory is reserved for the size that a port of HTTP seems to announce', () => {
-  const frames = new ResponseFrames(
-    () => {},
-    () => {},
-  )
-  const allocate = jest.spyOn(Buffer, 'allocUnsafeSlow')
-  feeds['into its own buffers']!(frames, Buffer.from('HTTP/1.1 400 Bad Request'))
-  const sizes = allocate.mock.calls.flat()
-  allocate.mockRestore()
-  expect(Math.max(...sizes)).toBeLessThan(2 ** 20)
-})
-
 test('responses stay whole in a process that goes on after an uncaught exception', () => {
   const script = `
     const net = require('node:net')
     const { ResponseFrames } = require(${JSON.stringify(require.resolve('./response-frames'))})
+    const { whole } = require(${JSON.stringify(require.resolve('../requests/call'))})
     const size = 3_000_000
     const server = net.createServer(peer => peer.on('data', ([id]) => {
       const response = Buffer.alloc(8 + size, id)
@@ -91,12 +67,12 @@ test('responses stay whole in a process that goes on after an uncaught exception
     }))
     let socket
     let received = 0
-    const frames = new ResponseFrames(() => {}, (id, _, body) => {
-      process.stdout.write(id + ' ' + Buffer.concat(body).equals(Buffer.alloc(size, id)) + ', ')
+    const frames = new ResponseFrames(() => {}, id => whole(body => {
+      process.stdout.write(id + ' ' + body.equals(Buffer.alloc(size, id)) + ', ')
       if (++received === 3) process.exit()
       socket.write(Buffer.of(received))
       process.nextTick(() => { throw new Error('of the service') })
-    })
+    })(0))
     process.on('uncaughtException', () => {})
     server.listen(0, '127.0.0.1', () => {
       socket = net.connect({ host: '127.0.0.1', port: server.address().port, onread: frames.onread })

@@ -3,7 +3,7 @@ import { errorCodes } from '../../cluster/codes'
 import { kindOf, typeOf } from '../../cluster/failures'
 import type { ProtocolRequest } from '../../kafkajs/internals'
 import { now } from '../../support/timing'
-import { callOf, type Send, type Versions } from '../requests/call'
+import { callOf, type Send, type Versions, whole } from '../requests/call'
 import type { Client, Config } from './client'
 
 const saslAuthenticateApi = { apiKey: 36, apiVersion: 0, apiName: 'SaslAuthenticate' }
@@ -75,13 +75,13 @@ interface BareMessage {
 
 /** Before Kafka 1.0, SASL messages are no requests. A mechanism reads and writes each with its size in front. */
 async function sendBare({ request, response }: BareMessage, send: Send): Promise<unknown> {
-  const decode = (pieces: readonly Buffer[]) => {
-    const bytes = Buffer.concat([Buffer.alloc(4), ...pieces])
-    bytes.writeInt32BE(bytes.length - 4)
+  const read = whole(message => {
+    const bytes = Buffer.concat([Buffer.alloc(4), message])
+    bytes.writeInt32BE(message.length)
     return { bytes }
-  }
+  })
   const body = Promise.resolve(request.encode())
-  const { bytes } = await send({ api: saslAuthenticateApi, isBare: true, body, decode })
+  const { bytes } = await send({ api: saslAuthenticateApi, isBare: true, body, read })
   return response?.parse(await response.decode(bytes))
 }
 

@@ -4,10 +4,10 @@ import { guardListeners } from '../../report/listeners'
 import { Alarm } from '../../support/alarm'
 import { remove } from '../../support/lists'
 import { now } from '../../support/timing'
-import type { Api, Call, Send, Versions } from '../requests/call'
+import type { Api, BodyReader, Call, Send, Versions } from '../requests/call'
 import type { Client, Config } from './client'
 import type { Exchange, Sender } from './exchange'
-import { ResponseFrames } from './response-frames'
+import { type Receiver, ResponseFrames } from './response-frames'
 import { ResponseWatch, waitsForOthers } from './response-watch'
 import { askVersions, authenticate } from './sign-in'
 import { Stream } from './stream'
@@ -45,7 +45,7 @@ export class Wire {
   /** Whether the wire has closed by itself. */
   isBroken = false
   throttledUntil = Number.NEGATIVE_INFINITY
-  private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.received.bind(this))
+  private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.receive.bind(this))
   private readonly stream: Stream
   private readonly watch: ResponseWatch
   private readonly alarm = new Alarm(time => this.sendUnsent(time))
@@ -200,9 +200,18 @@ export class Wire {
     return false
   }
 
-  private received(correlationId: number, size: number, body: readonly Buffer[]): void {
+  private receive(correlationId: number, size: number): Receiver {
     const request = this.inFlight.find(each => each.correlationId === correlationId)
-    if (!request) return void (this.isClosed || this.config.log('warn', 'Response without match', { correlationId }))
+    const body = request?.call.read(request.call.api.apiVersion, size)
+    const end = () => {
+      if (this.isClosed) return
+      if (request) this.received(request, size, body!)
+      else this.config.log('warn', 'Response without match', { correlationId })
+    }
+    return { add: body?.add ?? (() => {}), end }
+  }
+
+  private received(request: Exchange, size: number, body: BodyReader<object | Promise<object>>): void {
     const time = now()
     remove(this.inFlight, request)
     this.watch.answered(request, time)
@@ -214,7 +223,7 @@ export class Wire {
     }
     try {
       const parse = (decoded: object) => this.parse(request, size, decoded)
-      const decoded = request.call.decode(body, request.call.api.apiVersion)
+      const decoded = body.end()
       if ('then' in decoded) decoded.then(parse).then(request.resolve, failed)
       else request.resolve(parse(decoded))
     } catch (error) {
