@@ -154,6 +154,16 @@ export const worseThanRelease: Cause[] = [
     needs: { defers: ['queue'], maxBytes: 'any' },
   },
   {
+    name: 'the retry after a slow failure goes last, as with kafkajs',
+    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs'],
+    needs: { failsAfterMs: 'any' },
+  },
+  {
+    name: 'a service that pauses gets GROUP_JOIN after each round, and seeks there',
+    figures: ['fetchedKb'],
+    needs: { defers: ['queue'], commits: ['store'] },
+  },
+  {
     name: 'records wait while the coordinator takes no commits',
     figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
     needs: { event: ['broker crash', 'broker restart', 'coordinator', 'cut'] },
