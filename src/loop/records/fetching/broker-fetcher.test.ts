@@ -3,7 +3,9 @@ import { backoffMs } from '../../../cluster/failures'
 import { now } from '../../../support/timing'
 import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, kafkaError, needLookup, type Options, records } from '../testing/fake-run'
-import { BrokerFetcher, fetchOverdueMs, lingerMs, shortWait, startTogetherMs, timerErrorMs } from './broker-fetcher'
+import { BrokerFetcher, fetchOverdueMs, startTogetherMs } from './broker-fetcher'
+import { shortWait, timerErrorMs } from './fetch-pace'
+import { lingerMs } from './next-fetch'
 
 /** Makes a fetcher and partitions without a backlog. `sent()` has each Fetch's partitions and wait, as `0,1 5000`. */
 function start(options?: Options) {

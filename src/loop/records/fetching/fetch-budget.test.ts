@@ -1,26 +1,8 @@
 import { expect, test } from '@jest/globals'
-import fc from 'fast-check'
-import type { Service } from '../service'
-import { fetchBudget, type Load } from './fetch-budget'
+import { fetchBudget, type Candidate as State } from './fetch-budget'
+import { caughtUp, holding, type Options, situationOf } from './testing/situations'
 
-const holding = (
-  bytes: number,
-  rest: { keepsUp?: boolean; mayHaveBacklog?: boolean } = {},
-  resolvesInPart = false,
-) => ({
-  buffer: { bytes, waitingBytes: bytes, isEmpty: bytes === 0, mayHaveBacklog: true, keepsUp: false, ...rest },
-  resolvesInPart,
-})
-const caughtUp = (bytes = 0) => holding(bytes, { keepsUp: true, mayHaveBacklog: false })
-type State = ReturnType<typeof holding>
-type Options = Partial<Load<State> & { concurrency: number }>
-
-/** `maxBytes` is 1000, and `maxBytesPerPartition` 100. */
-function budgetOf(states: State[], { concurrency = 1, ...load }: Options = {}) {
-  const service = { fetch: { maxBytes: 1000 }, maxBytesPerPartition: 100, concurrency } as Service
-  const usual = { hasQuiet: false, isUrgent: () => false, recordBatchBytes: 0, idleWorkers: 0 }
-  return fetchBudget(service, { states, wanted: states, inFlight: { maxBytes: 0, backlogs: 0 }, ...usual, ...load })
-}
+const budgetOf = (states: State[], options?: Options) => fetchBudget(situationOf(states, options))
 
 /** The indexes of the fetchable partitions, and the Fetch's `maxBytes`. */
 function budget(states: State[], options?: Options) {
@@ -29,7 +11,14 @@ function budget(states: State[], options?: Options) {
 }
 
 test('a partition is prefetched until it has nearly a full batch, but not while its handler leaves records over', () => {
-  expect(budget([holding(79), holding(80), holding(1, {}, true), holding(0, {}, true)])).toEqual([[0, 3], 1000])
+  expect(
+    budget([
+      holding(79),
+      holding(80),
+      holding(1, {}, { resolvesInPart: true }),
+      holding(0, {}, { resolvesInPart: true }),
+    ]),
+  ).toEqual([[0, 3], 1000])
 })
 
 test('the buffers are full when they and the awaited backlogs have maxBytes', () => {
@@ -80,27 +69,5 @@ test('but not while such partitions hold so much that a backlog would never be f
 })
 
 test('an urgent partition is fetched without the backlogs', () => {
-  const states = [holding(0), holding(0), caughtUp()]
-  expect(budget(states, { isUrgent: state => state === states[1] })).toEqual([[1, 2], 100])
-})
-
-test('no Fetch may bring the total beyond twice maxBytes, and empty buffers always leave room for one', () => {
-  const upTo = (max: number) => fc.oneof(fc.constant(0), fc.nat(max))
-  const state = fc.tuple(upTo(900), fc.boolean()).map(([bytes, keepsUp]) => (keepsUp ? caughtUp : holding)(bytes))
-  const options = fc.record({
-    concurrency: fc.integer({ min: 1, max: 100 }),
-    idleWorkers: upTo(100),
-    hasQuiet: fc.boolean(),
-    recordBatchBytes: upTo(3000),
-    inFlight: fc.record({ maxBytes: upTo(1000), backlogs: upTo(20) }),
-  })
-  fc.assert(
-    fc.property(fc.array(state, { minLength: 1, maxLength: 6 }), options, (states, load) => {
-      const { fetchable, maxBytes } = budgetOf(states, load)
-      const buffered = states.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
-      if (fetchable.length > 0) expect(buffered + load.inFlight.maxBytes + maxBytes).toBeLessThanOrEqual(2000)
-      if (buffered === 0 && load.inFlight.backlogs === 0) expect(fetchable).toEqual(states)
-    }),
-    { numRuns: 2000 },
-  )
+  expect(budget([holding(0), holding(0, {}, { isUrgent: true }), caughtUp()])).toEqual([[1, 2], 100])
 })

@@ -6,21 +6,25 @@ const nearlyFull = 0.8
 /** The part of `maxBytes` that backlogs leave free, if the broker has partitions that go first. */
 const spared = 1 / 16
 
-interface Buffered {
-  readonly buffer: Pick<FetchBuffer, 'bytes' | 'waitingBytes' | 'isEmpty' | 'mayHaveBacklog' | 'keepsUp'>
+/** What decides whether a partition is fetched. */
+export interface Candidate {
+  readonly buffer: Pick<FetchBuffer, 'bytes' | 'waitingBytes' | 'isEmpty' | 'hasBacklog' | 'mayHaveBacklog' | 'keepsUp'>
   readonly resolvesInPart: boolean
-  readonly needsWholeBatch?: boolean
+  readonly needsWholeBatch: boolean
+  /** A `wanted` one is fetched if there is room, and a `starting` one will be once its offset has been looked up. */
+  readonly standing: 'wanted' | 'starting' | 'starting at earliest' | 'held'
+  /** Whether the Fetch that is under way asks for its next records. */
+  readonly isInFlight: boolean
+  /** Whether it goes before the backlogs, although it may have one too. */
+  readonly isUrgent: boolean
 }
 
 /** The partitions of one broker, and the figures that decide how much more may be fetched from that broker. */
 export interface Load<State> {
-  /** The partitions that are fetched from the broker, but for the quiet ones. */
-  readonly states: readonly State[]
+  readonly limits: Pick<Service, 'fetch' | 'maxBytesPerPartition' | 'concurrency'>
+  /** All but the quiet ones. */
+  readonly partitions: readonly State[]
   readonly hasQuiet: boolean
-  /** Those of `states` that are ready to be fetched if the memory limit allows. */
-  readonly wanted: readonly State[]
-  /** Whether the partition goes before the backlogs, although it may have one too. */
-  isUrgent(state: State): boolean
   /** The Fetch that is under way, if any: the most that it can return, and how many backlogs it asks for. */
   readonly inFlight: { readonly maxBytes: number; readonly backlogs: number }
   /** The size of the broker's record batches, as far as it is known. */
@@ -43,14 +47,14 @@ export interface Budget<State> {
  * Decides what the next Fetch may ask for. A broker's buffers and the Fetch requests under way have at most twice
  * `maxBytes` together. Only a record batch that is larger than the room can exceed that, as a broker always returns one.
  */
-export function fetchBudget<State extends Buffered>(
-  { fetch, maxBytesPerPartition, concurrency }: Service,
-  { states, hasQuiet, wanted, isUrgent, inFlight, recordBatchBytes, idleWorkers }: Load<State>,
-): Budget<State> {
+export function fetchBudget<State extends Candidate>(load: Load<State>): Budget<State> {
+  const { limits, partitions: states, hasQuiet, inFlight, recordBatchBytes, idleWorkers } = load
+  const { fetch, maxBytesPerPartition, concurrency } = limits
+  const wanted = states.filter(({ standing }) => standing === 'wanted')
   const limit = Math.max(1, fetch.maxBytes)
   const bytesOf = (some: readonly State[]) => some.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
   const buffered = bytesOf(states)
-  const goesFirst = (state: State) => !state.buffer.mayHaveBacklog || isUrgent(state)
+  const goesFirst = (state: State) => !state.buffer.mayHaveBacklog || state.isUrgent
   const first = states.filter(state => state.buffer.keepsUp || goesFirst(state))
 
   // With many workers, smaller batches feed them all. A share is rounded up to whole record batches, or the workers would
