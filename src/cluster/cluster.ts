@@ -150,12 +150,21 @@ export class Cluster extends KnownTopics {
       // If the last request has reached no broker, they may be refusing new connections.
       const address = this.inOrder(turn, this.hasMissed)[0]!
       const first = this.send(address, request)
+      const [asked, responses] = [[keyOf(address)], [first]]
       let response = await within(first, hedgeMs)
       while (!response) {
-        // Chosen only now: new metadata may name another broker, and the last responder may have been shutting down.
-        const second = this.inOrder(turn, true).find(each => keyOf(each) !== keyOf(address))
-        if (second === undefined) response = await within(first, hedgeMs)
-        else response = await Promise.any([first, this.send(second, request)]).catch(() => first)
+        // Chosen only now, because new metadata may name another broker. The last responder may have been shutting down,
+        // so each later one is asked too.
+        const candidates = this.inOrder(turn, true).slice(0, asked.length === 1 ? undefined : 1)
+        const next = candidates.find(each => !asked.includes(keyOf(each)))
+        if (next !== undefined) {
+          asked.push(keyOf(next))
+          responses.push(this.send(next, request))
+        }
+        response = await within(
+          Promise.any(responses).catch(() => first),
+          hedgeMs,
+        )
       }
       this.failuresInARow = 0
       this.hasMissed = false

@@ -22,6 +22,8 @@ export interface HeartbeatListener {
 /** Sends heartbeats in the background, also while handlers run and during rebalances, and reports the responses. */
 export class Heartbeats {
   private readonly backoff = new Backoff()
+  /** The member may hear of a fatal error only later. Meanwhile each further attempt would fail at once, in a busy loop. */
+  private hasFailed = false
   private retryTimer: NodeJS.Timeout | undefined
 
   constructor(
@@ -40,7 +42,7 @@ export class Heartbeats {
     while (membership.isAlive) {
       await membership.heartbeatDue.wait(this.intervalMs)
       this.inBackground(() => listener.due())
-      if (membership.isAlive && coordinator.generation >= 0 && coordinator.isFreeForHeartbeat)
+      if (membership.isAlive && !this.hasFailed && coordinator.generation >= 0 && coordinator.isFreeForHeartbeat)
         this.inBackground(() => this.beat())
     }
     timers.clearTimeout(this.retryTimer)
@@ -91,7 +93,10 @@ export class Heartbeats {
   private refused(error: unknown): undefined {
     if (isRebalancing(error)) this.listener.rebalancing()
     else if (isMembershipLost(error) || isFenced(error)) this.listener.lost(error)
-    else this.listener.failed(error)
+    else {
+      this.hasFailed = true
+      this.listener.failed(error)
+    }
   }
 
   /**

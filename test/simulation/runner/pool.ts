@@ -55,7 +55,12 @@ function request(worker: ChildProcess, message: Request) {
       if (signal !== hangSignals.ours && signal !== hangSignals.stock)
         return reject(new Error(`a worker was killed by ${signal} in ${labelOf(message.task)}. ${advice}`))
       const kind = signal === hangSignals.stock ? 'stock kafkajs: hangs' : 'hangs'
-      resolve({ violations: [{ kind, text: 'the event loop is blocked' }], hours: 0, events: 0, records: 0 })
+      resolve({
+        violations: [{ kind, text: `the event loop is blocked in ${labelOf(message.task)}` }],
+        hours: 0,
+        events: 0,
+        records: 0,
+      })
     })
     // Sending fails only if the worker has ended, which the listener above reports.
     worker.send(message, () => {})

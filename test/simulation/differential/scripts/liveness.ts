@@ -28,6 +28,7 @@ interface Hang extends Setup, Pick<ServiceOptions, 'assignor'> {
 function hangs(isMember: boolean, { concurrency = 1, secondJoinsMs, assignor, ...setup }: Hang): Script {
   return async testbed => {
     const sim = testbed({ brokers: 3, ...setup })
+    for (const each of sim.cluster.partitions) sim.cluster.moveLeader(each, (each.id % sim.cluster.brokers.length) + 1)
     sim.stream(3000)
     const eachMessage: EachMessage = ({ partition }) => partition === 0 && forever()
     const service = await sim.start({ eachMessage, partitionsConsumedConcurrently: concurrency }, { assignor })

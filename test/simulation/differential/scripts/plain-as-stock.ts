@@ -62,7 +62,12 @@ const truncatedInPause: Script = async testbed => {
 
 /** Each batch ends in a transaction. Again and again, all partitions move to other brokers at once. */
 const transactionsInMoves: Script = async testbed => {
-  const sim = testbed({ ...cluster, partitions: 12, latency: 15 })
+  const sim = testbed({
+    ...cluster,
+    partitions: 12,
+    latency: 15,
+    breaks: { ...cluster.breaks, repeatedAfterCommit: 'the script counts that itself' },
+  })
   const stored: string[] = []
   const start = (pod: Service) =>
     pod.start({

@@ -31,6 +31,9 @@ interface Trouble extends Setup {
 const grows = ({ begin, run, options, members = 1, isEarly, isIdle, noticedAfterMs = 10_000, ...setup }: Trouble) =>
   withoutStock(async testbed => {
     const sim = testbed(setup)
+    if (isIdle)
+      for (const each of sim.cluster.partitions)
+        sim.cluster.moveLeader(each, (each.id % sim.cluster.brokers.length) + 1)
     const services = range(members).map(() => sim.service(options))
     for (const service of services) await service.subscribe()
     const start = () => Promise.all(services.map(service => service.run(run?.(service))))
