@@ -164,6 +164,21 @@ export const worseThanRelease: Cause[] = [
     needs: { defers: ['queue'], commits: ['store'] },
   },
   {
+    name: 'a service that pauses gets the events after each round, which repeat its uncommitted records',
+    figures: ['repeated', 'drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
+    needs: { defers: ['queue'], listens: 'any' },
+  },
+  {
+    name: 'a backlog that keeps its buffer through a pause is refilled in more requests',
+    figures: ['requests', 'events'],
+    needs: { pauses: 'any', maxBytes: 'any' },
+  },
+  {
+    name: "workers at a threshold have kafkajs' pace, and no longer commit in a busy loop",
+    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
+    needs: { autoCommitThreshold: 'any', concurrency: 'any' },
+  },
+  {
     name: 'records wait while the coordinator takes no commits',
     figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
     needs: { event: ['broker crash', 'broker restart', 'coordinator', 'cut'] },
