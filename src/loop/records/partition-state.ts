@@ -52,11 +52,6 @@ export class PartitionState {
   /** True from when `eachBatch` has returned without resolving or seeking, for as long as it `resolvesInPart`. */
   needsWholeBatch = false
   /**
-   * True once `eachMessage` has paused and sought back to its record, as for a delay topic. From then on it gets copies, so
-   * that the next such seek can keep the buffer.
-   */
-  defersRecords = false
-  /**
    * The sequence number of the partition's latest `Turn`. `WaitingPartitions` prefers the lowest. A new partition queues
    * behind the others, because its first call may wait for state to load. Those of one assignment get a random order, as
    * in kafkajs. With a fixed one, a consumer that leaves after a few records would starve the same partitions each time.

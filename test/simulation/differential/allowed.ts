@@ -179,6 +179,16 @@ export const worseThanRelease: Cause[] = [
     needs: { autoCommitThreshold: 'any', concurrency: 'any' },
   },
   {
+    name: 'retries wait longer after a record that has failed twice',
+    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
+    needs: { fails: 'any', handler: ['all at once', '20 at once'] },
+  },
+  {
+    name: 'a pod gets partitions from chunked batches sooner, and so is within a batch at the next event',
+    figures: ['shareMs', 'stopMs'],
+    needs: { handler: ['20 at once'], resolves: ['each step'], secondEvent: 'any' },
+  },
+  {
     name: 'records wait while the coordinator takes no commits',
     figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
     needs: { event: ['broker crash', 'broker restart', 'coordinator', 'cut'] },

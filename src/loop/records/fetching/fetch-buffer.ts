@@ -141,13 +141,6 @@ export class FetchBuffer {
     return open
   }
 
-  /** The open batch's next record stays, and queues like one that has just been fetched. */
-  putBack(offset: bigint): void {
-    if (!this.open) return
-    this.open.startOffset = offset
-    this.arrivals = [{ fetchOffset: offset, fetchedAt: now() }]
-  }
-
   closeBatch(): void {
     this.open = null
     this.openBytes = 0

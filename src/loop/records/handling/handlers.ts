@@ -1,6 +1,5 @@
 import type { Offsets } from '../../../cluster/requests'
 import { now, timers, yieldToEventLoop } from '../../../support/timing'
-import { copyOf } from '../../decoding/copies'
 import { catchUpMs } from '../../group/membership'
 import { offsetOf } from '../commits/commit-queue'
 import type { Commits } from '../commits/commits'
@@ -19,9 +18,6 @@ export const yieldMs = 5
  * When a rebalance waits for a handler, the handler has this long to finish or commit. Then its `heartbeat()` rejects.
  */
 export const graceMs = 3000
-
-/** How long a batch of which `eachBatch` has resolved nothing waits to be fetched again, so that it causes no busy loop. */
-const refetchMs = 10
 
 /** Parsing a string as a number first is faster, and exact for up to 15 digits. */
 const parseOffset = (offset: string) => BigInt(offset.length < 16 ? Number(offset) : offset)
@@ -89,15 +85,10 @@ export class HandlerTurn implements Turn {
     for (let message = open.next; message && this.mayContinueOrWake(); message = open.next) {
       const next = (hasGaps ? parseOffset(message.offset) : open.startOffset) + 1n
       state.committed.delivering(open.startOffset, next)
-      const given = state.defersRecords ? copyOf(message) : message
-      await run.service.eachMessage!({ topic, partition, message: given, heartbeat, pause })
+      await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
       left--
-      run.handledAt = this.progressAt = now()
-      if (this.seeks.has(state) && this.seeks.isTo(state, next - 1n) && run.service.isPaused(state.partition)) {
-        if (state.defersRecords) return this.putBack(open, left, next)
-        state.defersRecords = true
-      }
       open.advance(next)
+      run.handledAt = this.progressAt = now()
       // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an
       // auto commit must not move past that record.
       if (this.seeks.has(state)) break
@@ -115,14 +106,6 @@ export class HandlerTurn implements Turn {
     }
     open.rest = { ...rest, size: left, firstOffset: BigInt(open.next?.offset ?? open.startOffset) }
     return { ...rest, size: rest.size - left, lastOffset: open.startOffset - 1n, nextOffset: open.startOffset }
-  }
-
-  /** Leaves the record before `next` in the buffer, where the handler's seek will find it. Summarizes the turn. */
-  private putBack(open: OpenBatch, left: number, next: bigint): BatchSummary {
-    const { rest } = open
-    open.rest = { ...rest, size: left + 1, firstOffset: next - 1n }
-    this.state.buffer.putBack(next - 1n)
-    return { ...rest, size: rest.size - left, lastOffset: next - 1n, nextOffset: next }
   }
 
   /** A decoding error ends the turn. It is no error of the handler, and the next `take()` throws it. */
@@ -165,7 +148,6 @@ export class HandlerTurn implements Turn {
     state.resolvesInPart = cursor.knownPosition < rest.nextOffset
     const hasDoneNothing = !cursor.isPast(rest.firstOffset) && !this.seeks.has(state)
     state.needsWholeBatch = state.resolvesInPart && (state.needsWholeBatch || hasDoneNothing)
-    if (state.resolvesInPart && hasDoneNothing) state.backoff.retryAt = now() + refetchMs
     if (cursor.position !== rest.nextOffset) cursor.bufferOutdated()
     // The unresolved records have already waited for `minBytes` once, so fetch them again without that wait.
     if (state.resolvesInPart && cursor.isPast(rest.firstOffset)) cursor.backlogSeen(true)

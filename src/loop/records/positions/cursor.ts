@@ -126,16 +126,15 @@ export class Cursor {
   }
 
   /**
-   * Applies a seek, to an offset or to one end of the log, and discards the buffer unless its open batch goes on there.
-   * A lookup in flight is not cancelled, but its response will be ignored. A pending offset reset or rewind is dropped. If `KnownLog` still needs
+   * Applies a seek, to an offset or to one end of the log, and discards the buffer. A lookup in flight is not
+   * cancelled, but its response will be ignored. A pending offset reset or rewind is dropped. If `KnownLog` still needs
    * a validation, the new position is validated afterwards.
    *
    * This is allowed in every state: with `autoCommit`, a member that gives up a partition applies a pending seek even
    * while initializing.
    */
   sought(target: bigint | Reset): void {
-    if (this.state.name === 'fetching' && this.records.open?.startOffset === target) this.resolved(target)
-    else this.goTo(target)
+    this.goTo(target)
   }
 
   // ---- Lookups

@@ -62,10 +62,6 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  isTo({ name }: PartitionState, offset: bigint): boolean {
-    return this.pending.get(name) === offset
-  }
-
   /**
    * Called when the member gives up or loses a partition. The partition's seek must not stay pending, because another
    * member may get the partition next. But an eager rebalance often gives the partition straight back, so the seek is

@@ -1,43 +1,73 @@
-// Handlers that ask for the same records again and again, which must cost the brokers no more than with stock kafkajs.
+// Handlers that ask for the same records again and again. They must get what the log holds by then, at no higher cost.
 import type { RunOptions, Service } from '../../driver/service'
-import { at, atMost, below, sleep } from '../helpers'
-import { startPod } from '../pods'
+import { at, atMost, none, range, sleep } from '../helpers'
+import { startPod, stop } from '../pods'
 import type { Script, Scripts } from '../script'
 
-const returnsUnresolved: Script = async testbed => {
-  const sim = testbed({ partitions: 6, records: 10, latency: 0.5 })
-  const pod = await startPod(sim, { eachBatchAutoResolve: false, eachBatch() {} }, { fromBeginning: true })
-  await sleep(10_000)
-  sim.check('fetches', pod.sent('Fetch').length, atMost(0.5))
-}
-
-const delayMs = 10_000
-
-/** The handler pauses and seeks back at each record that is not due yet. It decrypts the values in place. */
-const delayTopic: Script = async testbed => {
-  const sim = testbed()
-  const fetched = sim.countFetchedBytes()
-  const [values, lateMs] = [new Set<string>(), [] as number[]]
+/** The handler pauses and seeks back at a record that it cannot handle, until compaction removes that record. */
+const poisonIsRemoved: Script = async testbed => {
+  const sim = testbed({ breaks: { seekIgnored: 'the checker does not know that the record which is sought is gone' } })
+  for (const _ of range(10)) sim.send(0, 1)
+  let attempts = 0
   const run = ({ consumer }: Service): RunOptions => ({
     eachMessage({ message, pause }) {
-      values.add(String(message.value))
-      message.value!.fill('!')
-      const dueInMs = Number(message.timestamp) + delayMs - Date.now()
-      if (dueInMs <= 0) return lateMs.push(-dueInMs)
+      if (message.offset !== '3') return
+      attempts++
+      consumer.seek(at(message.offset))
+      setTimeout(pause(), 1000)
+    },
+  })
+  await startPod(sim, run, { fromBeginning: true })
+  await sleep(20_500)
+  sim.partition().compact(offset => offset === 3)
+  attempts = 0
+  await sleep(60_000)
+  sim.check('laterAttempts', attempts, none)
+  sim.check('committed', sim.committed[0], 10)
+}
+
+/** The log is truncated while the records of a delay topic wait, and a deploy follows. */
+const delayedAreTruncated: Script = async testbed => {
+  const sim = testbed({ brokers: 2 })
+  for (const _ of range(25)) await sleep(2000).then(() => sim.send(0, 1))
+  const log = sim.partition()
+  const handled = new Set<string>()
+  let truncatedAt = Number.POSITIVE_INFINITY
+  const run = ({ consumer }: Service): RunOptions => ({
+    eachMessage({ message, pause }) {
+      const dueInMs = Number(message.timestamp) + 60_000 - Date.now()
+      if (dueInMs <= 0) return Number(message.timestamp) >= truncatedAt && handled.add(message.offset)
       consumer.seek(at(message.offset))
       return setTimeout(pause(), dueInMs)
     },
   })
+  const pod = await startPod(sim, run, { fromBeginning: true })
+  await sleep(17_000)
+  truncatedAt = Date.now()
+  sim.cluster.truncate(log, 10, (log.leader % 2) + 1)
+  for (const _ of range(20)) sim.send(0, 1)
+  await sleep(30_000)
+  await stop(pod)
   await startPod(sim, run, { fromBeginning: true })
-  await sleep(25_000).then(sim.stream(33, 1, 1000))
-  await sleep(delayMs + 10_000)
-  sim.check('fetchedKb', fetched.bytes >> 10, atMost(1))
-  sim.check('latestMs', Math.max(...lateMs), below(250))
-  sim.check('due', lateMs.length, sim.sent)
-  sim.check('values', values.size, 1)
+  await sleep(100_000)
+  sim.check('newRecords', handled.size, 20)
+}
+
+/** The handler leaves its batch unresolved until it has 100 records. The other partition is quiet. */
+const waitsForMore: Script = async testbed => {
+  const sim = testbed({ partitions: 2 })
+  sim.send(0, 10, { size: 1000 })
+  const run: RunOptions = {
+    eachBatchAutoResolve: false,
+    eachBatch: ({ batch, resolveOffset }) => batch.messages.length >= 100 && resolveOffset(batch.lastOffset()),
+  }
+  const pod = await startPod(sim, run, { fromBeginning: true, minBytes: 100_000 })
+  await sleep(60_000)
+  sim.check('fetches', pod.sent('Fetch').length, atMost(1.2))
 }
 
 export default {
-  'refetches: eachBatch returns every batch unresolved': returnsUnresolved,
-  'refetches: a delay topic pauses and seeks back': delayTopic,
+  'refetches: a record that blocks its partition is removed': poisonIsRemoved,
+  'refetches: a delay topic is truncated before a deploy': delayedAreTruncated,
+  'refetches: eachBatch waits for more records, with minBytes': waitsForMore,
 } satisfies Scripts
