@@ -38,7 +38,8 @@ export async function measure(broker: Broker, row: Row, client: Client, node?: s
     // With `minBytes`, each of the thousands of fetches of the warm-up would wait. So another consumer makes those.
     const warmsUpApart = load === 'steady' && row.consumer?.minBytes !== undefined
     await child.call('start', { ...target, topic, row: warmsUpApart ? { ...row, consumer: {} } : row })
-    if (load !== 'steady') return await child.call(load === 'idle' ? 'countRequests' : 'figures')
+    const figures = () => (row.habit ? child.call('countFetches', row.habit) : child.call('figures'))
+    if (load !== 'steady') return await (load === 'idle' ? child.call('countRequests') : figures())
     // Each record waits for the one before it, or else a slow client would fetch several at once, and so less often.
     for (let sent = 0; sent < traffic.warmUpRecords; sent++)
       await Promise.all([sendRecord(broker, topic, sent % traffic.partitions), child.call('untilReceived', sent + 1)])
@@ -46,7 +47,7 @@ export async function measure(broker: Broker, row: Row, client: Client, node?: s
       await child.call('disconnect')
       await child.call('start', { ...target, topic, row: { ...row, traffic: { ...traffic, warmUpRecords: 0 } } })
     }
-    return await withTraffic(broker, { ...traffic, topics: [topic] }, () => child.call('figures'))
+    return await withTraffic(broker, { ...traffic, topics: [topic] }, figures)
   } finally {
     await child.kill()
     for (const proxy of proxies) proxy.close()

@@ -4,11 +4,15 @@ import type { Backlog, ClusterKind } from '../live/broker'
 
 export const units = {
   ms: 'ms from `run()` to the last record',
+  cpuMs: 'CPU ms from `run()` to the last record',
   cpuPerRecord: 'CPU µs a record',
   coreShare: 'CPU, % of one core',
   recordsPerSecond: 'records a second',
   p99Wait: 'p99 wait, ms',
   peakMemory: 'peak memory, MB',
+  liveBuffers: 'live buffers, MB',
+  fetches: 'Fetch requests',
+  fetchedMegabytes: 'fetched, MB',
   longestStall: 'longest stall of the event loop, ms',
   requestsPerMinute: 'requests a minute',
   loadMs: 'ms to load the package and make a consumer',
@@ -26,7 +30,7 @@ export interface Row {
    */
   warmUp?: Backlog
   /** How a `steady` load differs from the default. */
-  traffic?: Partial<typeof steady>
+  traffic?: Partial<typeof steady> & { recordBytes?: number }
   cluster?: ClusterKind
   roundTripMs?: number
   /** Registers a gzip codec of the service's own. */
@@ -34,6 +38,10 @@ export interface Row {
   consumer?: Partial<ConsumerConfig>
   run?: ConsumerRunConfig
   eachBatch?: true
+  /** Replaces the handler by one of asking-again.ts. */
+  habit?: 'unresolved' | 'delay topic'
+  /** Megabytes of objects that the service keeps. With an empty heap, V8 collects less often than in any real service. */
+  ballastMegabytes?: number
   /** Adds a GROUP_JOIN listener that does nothing. */
   hasListener?: true
   /** Makes the handler sleep for `ms` once in `everyCalls` calls. If `partition` is set, only calls for it sleep. */
@@ -90,6 +98,22 @@ export const rows: Record<string, Row> = {
   },
   steady: { load: 'steady', shows: ['p99Wait', 'cpuPerRecord'] },
   idle: { load: 'idle', shows: ['requestsPerMinute'] },
+  'live-buffers': {
+    load: { ...large, topic: 'live', records: 6000 },
+    delay: { ms: 100, everyCalls: 200 },
+    shows: ['liveBuffers'],
+  },
+  unresolved: {
+    load: { ...deep, topic: 'few', partitions: 6, records: 60, recordsPerBatch: 10 },
+    habit: 'unresolved',
+    shows: ['fetches'],
+  },
+  'delay-topic': {
+    load: 'steady',
+    traffic: { partitions: 1, warmUpRecords: 0, perSecond: 30, recordBytes: 1000 },
+    habit: 'delay topic',
+    shows: ['fetchedMegabytes'],
+  },
   // The rows with many partitions run last, because creating those keeps the broker busy and would disturb the others.
   memory: {
     load: { topic: 'wide', partitions: 200, records: 160_000, recordsPerBatch: 200, recordBytes: 1000 },
@@ -100,6 +124,17 @@ export const rows: Record<string, Row> = {
     load: { ...gzip, topic: 'gzip-100', partitions: 100 },
     run: { partitionsConsumedConcurrently: 100 },
     shows: ['longestStall', 'recordsPerSecond', 'peakMemory'],
+  },
+  'workers-300': {
+    load: { topic: 'workers', partitions: 300, records: 60_000, recordsPerBatch: 10, recordBytes: 10_000 },
+    run: { partitionsConsumedConcurrently: 300 },
+    delay: { ms: 5, everyCalls: 1 },
+    shows: ['peakMemory'],
+  },
+  'single-4000': {
+    load: { ...deep, topic: 'single', partitions: 4000, records: 4000, recordsPerBatch: 1 },
+    run: { autoCommit: false },
+    shows: ['cpuMs'],
   },
   'partitions-12': spread(12),
   'partitions-500': spread(500),
@@ -146,7 +181,10 @@ const hard = (load: Backlog, rest?: Partial<Row>): Row => ({
 
 /** The rows of `--hard-loads`. */
 export const hardRows: Record<string, Row> = {
-  huge: hard({ ...deep, topic: 'huge', records: 600, recordsPerBatch: 1, recordBytes: 1_000_000 }),
+  huge: hard(
+    { ...deep, topic: 'huge', records: 600, recordsPerBatch: 1, recordBytes: 1_000_000 },
+    { ballastMegabytes: 8 },
+  ),
   'own-codec': hard({ ...gzip, records: 120_000 }, { hasOwnCodec: true }),
   tls: hard(json, { cluster: 'secured' }),
   'three-distant': hard(json, { cluster: 'three', roundTripMs: 20 }),

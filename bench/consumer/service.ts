@@ -2,12 +2,15 @@
 import { createRequire } from 'node:module'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Readable } from 'node:stream'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { gunzipSync } from 'node:zlib'
 import type { Consumer, ConsumerRunConfig } from 'kafkajs'
 import { percentile } from '../../test/support/figures'
 import { now, sleep } from '../../test/support/wait'
 import type { Backlog } from '../live/broker'
 import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
+import { countFetches, habits } from './asking-again'
 import { fetchBare } from './bare-socket'
 import { type Figures, idle, type Row, steady } from './rows'
 import type { Client, OtherClient } from './sides'
@@ -31,7 +34,16 @@ function startClock() {
 /** A record, whose value is a string with kafka-ts, and a Buffer with the other clients. */
 type Received = { value: Buffer | string | null }
 
-function handlerFor({ delay, load, traffic }: Row) {
+function liveBufferMegabytes(): number {
+  setFlagsFromString('--expose-gc')
+  // The memory of buffers is freed in the background, and the second collection waits for that.
+  runInNewContext('gc(), gc()')
+  return process.memoryUsage().arrayBuffers / 2 ** 20
+}
+
+const ballast: object[] = []
+
+function handlerFor({ delay, load, traffic, shows }: Row) {
   const { warmUpRecords, perSecond, settleSeconds, seconds } = { ...steady, ...traffic }
   // The consumer is measured for `records` records after the first `warmUp`.
   const records = typeof load === 'string' ? perSecond * seconds : load.records
@@ -40,6 +52,8 @@ function handlerFor({ delay, load, traffic }: Row) {
   startClock()
   let handled = -warmUp
   let calls = 0
+  let liveBuffers = 0
+  const measuresBuffers = shows.includes('liveBuffers')
   repeat = () => {
     handled = -1
     waits.length = 0
@@ -51,11 +65,16 @@ function handlerFor({ delay, load, traffic }: Row) {
     const isSlow = delay && (delay.partition ?? partition) === partition
     if (handled < 0) startClock()
     else if (load === 'steady' && !isSlow) for (const { value } of messages) waits.push(now() - Number(value))
-    if (isSlow && ++calls % delay.everyCalls === 0) await sleep(delay.ms)
+    if (isSlow && ++calls % delay.everyCalls === 0) {
+      await sleep(delay.ms)
+      if (measuresBuffers) liveBuffers = Math.max(liveBuffers, liveBufferMegabytes())
+    }
     handled += messages.length
     if (handled < records) return
     finish({
       ms: now() - start.ms,
+      cpuMs: 1000 * (cpuSeconds() - start.cpu),
+      liveBuffers,
       recordsPerSecond: (handled * 1000) / (now() - start.ms),
       cpuPerRecord: ((cpuSeconds() - start.cpu) * 1e6) / handled,
       coreShare: (100 * (cpuSeconds() - start.cpu)) / ((now() - start.ms) / 1000),
@@ -84,7 +103,7 @@ async function startKafkajs(contender: Target['contender'], { topic, row, ...tar
   if (row.hasListener) consumer.on(consumer.events.GROUP_JOIN, () => {})
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
-  await consumer.run(runConfigFor(row))
+  await consumer.run(row.habit ? habits[row.habit].run(consumer) : runConfigFor(row))
   // `run()` resolves when the consumer has joined.
   if (row.warmUp) startClock()
 }
@@ -144,11 +163,14 @@ const startOther = { confluent: startConfluent, platformatic: startPlatformatic,
 const commands = {
   start({ client, ...job }: Job & { client: Client }) {
     figures = new Promise(resolve => (finish = resolve))
+    // Each takes about 100 bytes.
+    while (ballast.length < (job.row.ballastMegabytes ?? 0) * 10_000) ballast.push({ name: `${Math.random()}`, of: [] })
     // The monitor's timer would add to the CPU time of the other rows.
     if (job.row.shows.includes('longestStall')) loopDelay.enable()
     if (client === 'bare') return startBare(job)
     return typeof client === 'string' ? startKafkajs(client, job) : startOther[client.name](client, job)
   },
+  countFetches: (habit: keyof typeof habits) => countFetches(consumer, habit),
   disconnect: () => consumer.disconnect(),
   async untilReceived(records: number) {
     while (received < records) await new Promise<void>(resolve => (onReceived = resolve))

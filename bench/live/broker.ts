@@ -102,6 +102,7 @@ export interface Traffic {
   /** The partition count of each topic. */
   partitions: number
   perSecond: number
+  recordBytes?: number
   /** Sends each record to the next topic. Otherwise all partitions of one topic get a record first. */
   alternatesTopics?: true
   /** Picks each partition at random. In turns, the members of a round robin would get records at even intervals. */
@@ -109,8 +110,8 @@ export interface Traffic {
 }
 
 /** Produces a record whose value is the time (`now()`, in ms), from which the consumer computes the latency. */
-export const sendRecord = ({ producer }: Broker, topic: string, partition: number) =>
-  producer.send({ topic, messages: [{ partition, value: String(now()) }] })
+export const sendRecord = ({ producer }: Broker, topic: string, partition: number, bytes = 0) =>
+  producer.send({ topic, messages: [{ partition, value: String(now()).padEnd(bytes) }] })
 
 /** Produces one record at a time, by default to all partitions in turn, for as long as `measure` runs. */
 export async function withTraffic<T>(broker: Broker, traffic: Traffic, measure: () => Promise<T>): Promise<T> {
@@ -125,7 +126,7 @@ export async function withTraffic<T>(broker: Broker, traffic: Traffic, measure: 
       const [topicTurn, partitionTurn] = traffic.alternatesTopics
         ? [turn, Math.floor(turn / topics.length)]
         : [Math.floor(turn / partitions), turn]
-      await sendRecord(broker, topics[topicTurn % topics.length]!, partitionTurn % partitions)
+      await sendRecord(broker, topics[topicTurn % topics.length]!, partitionTurn % partitions, traffic.recordBytes)
     }
   }
   const [result] = await Promise.all([measure().finally(() => (measuring = false)), send()])
