@@ -165,8 +165,13 @@ export const worseThanRelease: Cause[] = [
   },
   {
     name: 'a service that pauses gets the events after each round, which repeat its uncommitted records',
-    figures: ['repeated', 'drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
+    figures: ['repeated', 'drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs', 'stopMs'],
     needs: { defers: ['queue'], listens: 'any' },
+  },
+  {
+    name: 'a service that pauses gets the events after each round, and goes back to its own store there',
+    figures: ['repeated'],
+    needs: { pauses: 'any', listens: 'any', commits: ['store'] },
   },
   {
     name: 'a backlog that keeps its buffer through a pause is refilled in more requests',
