@@ -155,16 +155,6 @@ export class Testbed extends Simulation {
     return sum(this.cluster.partitions.map(({ end }) => end))
   }
 
-  /** Counts the bytes of the records in all Fetch responses from now on. */
-  countFetchedBytes() {
-    const fetched = { bytes: 0 }
-    this.cluster.onExchange = ({ api, response }) => {
-      for (const { partitions = [] } of (api === 'Fetch' && response?.topics) || [])
-        fetched.bytes += sum(partitions.map(each => each.records?.length ?? 0))
-    }
-    return fetched
-  }
-
   /** Kills the first broker, and starts it again after `ms`. */
   async outage(ms: number) {
     this.cluster.kill(this.cluster.broker(1))
