@@ -8,9 +8,7 @@ import { batchAt, flags } from './batch-format'
  * list sorted by first offset, and takes at most one entry per record.
  */
 export function abortedBatches(view: DataView, transactions: FetchedPartition['abortedTransactions']) {
-  const lastFirst = transactions
-    .map(({ producerId, firstOffset }) => ({ producerId: BigInt(producerId), firstOffset: BigInt(firstOffset) }))
-    .sort((a, b) => Number(b.firstOffset - a.firstOffset))
+  const lastFirst = transactions.toSorted((a, b) => Number(b.firstOffset - a.firstOffset))
   const abortingProducers = new Set<bigint>()
   return (at: number): boolean => {
     const bits = view.getInt16(at + batchAt.attributes)

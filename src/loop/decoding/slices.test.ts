@@ -43,7 +43,7 @@ test('slices of any size have the records of a log with transactions and gaps, f
         const batches: Buffer[] = []
         const all: number[] = []
         const hidden: number[] = []
-        const abortedTransactions: { producerId: string; firstOffset: string }[] = []
+        const abortedTransactions: { producerId: bigint; firstOffset: bigint }[] = []
         const open = new Map<number, { firstOffset: number; offsets: number[] }>()
         let end = 0
         for (const { producerId, marker, compression, ...write } of writes) {
@@ -60,7 +60,7 @@ test('slices of any size have the records of a log with transactions and gaps, f
           open.delete(producerId)
           hidden.push(...(marker === 'abort' ? transaction.offsets : offsets))
           if (marker === 'abort')
-            abortedTransactions.push({ producerId: `${producerId}`, firstOffset: `${transaction.firstOffset}` })
+            abortedTransactions.push({ producerId: BigInt(producerId), firstOffset: BigInt(transaction.firstOffset) })
         }
         const fetched = { records: Buffer.concat(batches), abortedTransactions }
         const slices = sliceRecords(fetched, BigInt(from), size || Number.POSITIVE_INFINITY, decode)

@@ -50,7 +50,10 @@ test.each([...Array(12).keys()])('version %i is read as kafkajs reads it', async
     partition: 3,
     highWatermark: BigInt(expected.highWatermark),
     lastStableOffset: BigInt(expected.lastStableOffset ?? -1),
-    abortedTransactions: expected.abortedTransactions ?? [],
+    abortedTransactions: (expected.abortedTransactions ?? []).map((each: Record<string, string>) => ({
+      producerId: BigInt(each.producerId!),
+      firstOffset: BigInt(each.firstOffset!),
+    })),
     preferredReadReplica: expected.preferredReadReplica ?? -1,
     nextOffset: BigInt(expected.messages[0].offset) + 1n,
   }
@@ -93,6 +96,14 @@ test('a response that ends early or is damaged throws only at its end', async ()
     for (const byte of [0, 5, 0x7f, 0xff])
       readFetchResponse(11, 4 + bytes.length).add(Buffer.from(bytes).fill(byte, at, at + 1))
   }
+})
+
+test('records whose length is too long are read up to the end of the response, as in kafkajs', async () => {
+  const records = await emptied(10)
+  const bytes = response(11, records)
+  bytes.writeInt32BE(records.length + 7, bytes.length - records.length - 4)
+  for (const size of [1, bytes.length])
+    expect(read(bytes, 11, size).responses[0]!.partitions[0]!.records).toEqual(records)
 })
 
 test('a large batch that is cut off does not stay in memory with a small one', async () => {

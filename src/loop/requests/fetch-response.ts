@@ -4,6 +4,7 @@ import type { BodyReader } from './call'
 import { ArrivingFields } from './response-fields'
 
 const sizeBytes = 4
+const correlationIdBytes = 4
 const logStartOffsetBytes = 8
 const abortedBytes = 16
 
@@ -16,7 +17,7 @@ const abortedBytes = 16
  * twice, and no slow partition keeps the records of others alive.
  */
 export function readFetchResponse(version: number, size: number): BodyReader<FetchResponse> {
-  const fields = new ArrivingFields()
+  const fields = new ArrivingFields(size - correlationIdBytes)
   const parsing = parse(fields, version, size)
   let response: FetchResponse | undefined
   const goOn = () => void (response ??= parsing.next().value)
@@ -49,34 +50,29 @@ function* parse(fields: ArrivingFields, version: number, size: number): Generato
     responses.push({ topic: fields.string(nameLength), partitions })
     for (let count = fields.int32(); count > 0; count--) {
       while (fields.left < 14 + since(4, 12) + since(5, logStartOffsetBytes)) yield
-      const partition = fields.int32()
-      const errorCode = fields.int16()
-      const highWatermark = fields.int64()
-      const lastStableOffset = version >= 4 ? fields.int64() : -1n
+      const fetched: (typeof partitions)[number] = {
+        partition: fields.int32(),
+        errorCode: fields.int16(),
+        highWatermark: fields.int64(),
+        lastStableOffset: version >= 4 ? fields.int64() : -1n,
+        abortedTransactions: [],
+        preferredReadReplica: -1,
+        ...noRecords,
+      }
+      partitions.push(fetched)
       fields.skip(since(5, logStartOffsetBytes))
-      const abortedTransactions = []
       for (let aborted = version >= 4 ? fields.int32() : 0; aborted > 0; aborted--) {
         while (fields.left < abortedBytes) yield
-        abortedTransactions.push({ producerId: String(fields.int64()), firstOffset: String(fields.int64()) })
+        fetched.abortedTransactions.push({ producerId: fields.int64(), firstOffset: fields.int64() })
       }
       while (fields.left < since(11, 4) + 4) yield
-      const preferredReadReplica = version >= 11 ? fields.int32() : -1
-      const length = Math.min(fields.int32(), size)
-      const bytes = length > 0 ? allocate(length) : null
-      if (bytes) for (let at = fields.copyTo(bytes, 0); at < length; at += fields.copyTo(bytes, at)) yield
-      const { records, nextOffset, firstEpoch, lastEpoch } = bytes ? wholeBatches(bytes, allocate) : noRecords
-      partitions.push({
-        partition,
-        errorCode,
-        highWatermark,
-        lastStableOffset,
-        abortedTransactions,
-        preferredReadReplica,
-        records,
-        nextOffset,
-        firstEpoch,
-        lastEpoch,
-      })
+      if (version >= 11) fetched.preferredReadReplica = fields.int32()
+      // Like kafkajs, this takes the rest of the response if the length is too long.
+      const length = Math.min(fields.int32(), fields.left + fields.toCome)
+      if (length <= 0) continue
+      const bytes = allocate(length)
+      for (let at = fields.copyTo(bytes, 0); at < length; at += fields.copyTo(bytes, at)) yield
+      Object.assign(fetched, wholeBatches(bytes, allocate))
     }
   }
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the

@@ -44,7 +44,8 @@ export class Fields {
 
 /** The fields of a response that is still arriving. */
 export class ArrivingFields extends Fields {
-  constructor() {
+  /** @param toCome how many of its bytes have not arrived yet */
+  constructor(public toCome: number) {
     super(Buffer.alloc(0))
   }
 
@@ -56,6 +57,7 @@ export class ArrivingFields extends Fields {
   lend(piece: Buffer, read: () => void): void {
     this.bytes = this.left > 0 ? Buffer.concat([this.bytes, piece]) : piece
     this.at = 0
+    this.toCome -= piece.length
     read()
     if (this.left === 0) return
     this.bytes = Buffer.from(this.bytes.subarray(this.at))

@@ -203,7 +203,8 @@ export class BrokerFetcher {
   }
 
   private look(state: PartitionState, busy: FetchConnection | null): Seen {
-    const { buffer, resolvesInPart, needsWholeBatch } = state
+    const { buffer, needsWholeBatch } = state
+    const resolvesInPart = state.resolvesInPart || Number.isFinite(buffer.fetchLimit)
     const isAsked = busy !== null && isInFlight(busy, state)
     // A retry, or a partition that was passed over, until a Fetch is under way for it. That may find no records.
     const isUrgent =

@@ -9,6 +9,7 @@ const spared = 1 / 16
 /** What decides whether a partition is fetched. */
 export interface Candidate {
   readonly buffer: Pick<FetchBuffer, 'bytes' | 'waitingBytes' | 'isEmpty' | 'hasBacklog' | 'mayHaveBacklog' | 'keepsUp'>
+  /** Whether its handler will probably leave some of the records, so that fetching ahead would be in vain. */
   readonly resolvesInPart: boolean
   readonly needsWholeBatch: boolean
   /** A `wanted` one is fetched if there is room, and a `starting` one will be once its offset has been looked up. */
@@ -33,6 +34,7 @@ export interface Load<State> {
 }
 
 export interface Budget<State> {
+  readonly wanted: readonly State[]
   readonly fetchable: readonly State[]
   /** Whether there is room for the records of quiet partitions. There is if any partition is `fetchable`. */
   readonly takesQuiet: boolean
@@ -73,6 +75,7 @@ export function fetchBudget<State extends Candidate>(load: Load<State>): Budget<
   const fitsBacklog = backlogRoom >= Math.max(nearlyFull * Math.min(unit, limit), Math.min(recordBatchBytes, limit))
   const isFull = buffered + expected >= limit || !fitsBacklog
   const budget = (fetchable: readonly State[], maxBytes: number): Budget<State> => ({
+    wanted,
     fetchable: maxBytes > 0 ? fetchable : [],
     takesQuiet: maxBytes > 0,
     isFull,

@@ -36,6 +36,10 @@ export class FetchBuffer {
   /** The size that the batch in `open` had before it was decoded. */
   openBytes = 0
   waitingBytes = 0
+  /** The mean size of the latest records. */
+  recordBytes = 0
+  /** The most that a Fetch asks for, until its records are handled or the broker has passed the partition over. */
+  fetchLimit = Number.POSITIVE_INFINITY
   private readonly waiting: Chunk[] = []
   /** Where the Fetch responses in `open` begin, and when they came. */
   private arrivals: Pick<Chunk, 'fetchOffset' | 'fetchedAt'>[] = []
@@ -56,6 +60,7 @@ export class FetchBuffer {
     if (hasBacklog && !this.#hasBacklog) this.backlogSince = now()
     this.#hasBacklog = hasBacklog
     this.keepsUp ||= !hasBacklog
+    if (this.isEmpty) this.fetchLimit = Number.POSITIVE_INFINITY
   }
 
   get bytes(): number {
@@ -91,6 +96,7 @@ export class FetchBuffer {
     this.waiting.push({ fetchOffset: this.fetchOffset, fetched, bytes: fetched.records.length, fetchedAt: now() })
     this.waitingBytes += fetched.records.length
     this.keepsUp = false
+    this.recordBytes = fetched.records.length / Math.max(1, Number(fetched.nextOffset - this.fetchOffset))
     // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then
     // advances by one, because a Fetch at the same offset would return that batch again, for ever.
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
@@ -144,6 +150,7 @@ export class FetchBuffer {
   closeBatch(): void {
     this.open = null
     this.openBytes = 0
+    this.fetchLimit = Number.POSITIVE_INFINITY
   }
 
   /** The chunk keeps no slices, because it is an old object: see `CachedSlice.forget()`. */

@@ -95,7 +95,8 @@ export class FetchSession {
     const changed: Asked[] = []
     this.requests++
     this.due = due.map(state => {
-      const maxBytes = state.buffer.mayHaveBacklog ? batchBytes : this.run.service.maxBytesPerPartition
+      const { mayHaveBacklog, fetchLimit } = state.buffer
+      const maxBytes = Math.min(fetchLimit, mayHaveBacklog ? batchBytes : this.run.service.maxBytesPerPartition)
       if (!this.isUpToDate(state) || asked.get(state.name)!.maxBytes !== maxBytes)
         changed.push(this.ask(state, maxBytes))
       return asked.get(state.name)!

@@ -17,6 +17,7 @@ const { minMs } = shortWait
 const idle = { idleWorkers: 1 }
 const beside = { ...idle, busy: 'main', inFlight: { maxBytes: 100, backlogs: 0 } } as const
 const asked = { isInFlight: true }
+const repeated = holding(0, { hasBacklog: null }, { resolvesInPart: true, needsWholeBatch: true })
 
 test.each<[string, Candidate[], Options, string | number | null]>([
   ['a backlog, at once', [holding(0)], {}, 'main 0 5000'],
@@ -24,6 +25,8 @@ test.each<[string, Candidate[], Options, string | number | null]>([
   ['no backlog, later if all workers are busy', [caughtUp()], {}, lingerMs],
   ['quiet partitions alone', [], { ...idle, hasQuiet: true }, 'main  5000'],
   ['nothing for a partition with records and no backlog', [caughtUp(10)], idle, null],
+  ['a repeated batch a moment later', [repeated], idle, minMs],
+  ['that at once with a backlog', [repeated, holding(0)], idle, 'main 0,1 5000'],
   ['nothing for a paused one', [holding(0, {}, { standing: 'held' })], idle, null],
   ['briefly beside a lookup', [holding(0), holding(0, {}, { standing: 'starting' })], {}, 'main 0 40'],
   [

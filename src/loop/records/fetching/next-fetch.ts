@@ -44,12 +44,14 @@ export interface Decision<Partition> {
 
 const mayHaveBacklog = ({ buffer }: Candidate) => buffer.mayHaveBacklog
 const hasBacklog = ({ buffer }: Candidate) => buffer.hasBacklog === true
+/** `eachBatch` has resolved nothing of its last batch. */
+const isRepeated = ({ buffer, needsWholeBatch }: Candidate) => needsWholeBatch && buffer.hasBacklog === null
 
 export function nextFetch<Partition extends Candidate>(situation: Situation<Partition>): Decision<Partition> {
   const { partitions, hasQuiet, busy, limits, pace } = situation
   const { minBytes } = limits.fetch
   const budget = fetchBudget(situation)
-  const wanted = partitions.filter(({ standing }) => standing === 'wanted')
+  const { wanted } = budget
   // A partition that keeps up needs little room. If it made room too, each short pause would cost a whole buffer.
   const lacksRoom = ({ buffer }: Candidate) => buffer.isEmpty && (buffer.mayHaveBacklog || !budget.takesQuiet)
   const needsRoom = budget.isFull && ((hasQuiet && !budget.takesQuiet) || wanted.some(lacksRoom))
@@ -59,7 +61,7 @@ export function nextFetch<Partition extends Candidate>(situation: Situation<Part
     return { next: null, needsRoom, leavesOut: false }
 
   const isStarting = partitions.some(({ standing }) => standing === 'starting' || standing === 'starting at earliest')
-  const poll = busy === 'main' ? shortPoll(situation, budget, wanted) : longPoll(situation, budget, wanted, isStarting)
+  const poll = busy === 'main' ? shortPoll(situation, budget) : longPoll(situation, budget, isStarting)
   const { via, due, waitMs, kind, leavesOut } = poll
   const dueAt = Math.max(poll.notBefore, neededAt(situation, budget, due, via === 'main'))
   if (dueAt > situation.time) return { next: Number.isFinite(dueAt) ? dueAt : null, needsRoom, leavesOut }
@@ -85,8 +87,7 @@ type Poll<Partition> = Pick<Fetch<Partition>, 'via' | 'due' | 'waitMs' | 'kind'>
 /** It waits for up to `maxWaitTimeInMs`, but only briefly if other partitions may need its connection soon. */
 function longPoll<Partition extends Candidate>(
   { limits, busy, time, leftOutAt, pace }: Situation<Partition>,
-  { fetchable }: Budget<Partition>,
-  wanted: readonly Partition[],
+  { wanted, fetchable }: Budget<Partition>,
   isStarting: boolean,
 ): Poll<Partition> {
   // The records of a backlog in a short poll would come twice. Its other partitions stay in, so that they are still being
@@ -103,8 +104,7 @@ function longPoll<Partition extends Candidate>(
 /** It fetches the partitions that the waiting long poll lacks. */
 function shortPoll<Partition extends Candidate>(
   { limits, respondedAt, pace }: Situation<Partition>,
-  { fetchable, isFull }: Budget<Partition>,
-  wanted: readonly Partition[],
+  { wanted, fetchable, isFull }: Budget<Partition>,
 ): Poll<Partition> {
   const lacking = fetchable.filter(({ isInFlight }) => !isInFlight)
   // A service that sets `minBytes` prefers large batches, and a short wait would return small ones.
@@ -123,14 +123,18 @@ function shortPoll<Partition extends Candidate>(
   }
 }
 
-/** A backlog is needed at once. So is a partition without records, or behind backlogs, if a worker is idle. */
+/**
+ * A backlog is needed at once. So is a partition without records, or behind backlogs, if a worker is idle. A repeated
+ * batch gets a moment, or a handler that resolves nothing would keep the broker busy.
+ */
 function neededAt<Partition extends Candidate>(
   { hasQuiet, idleWorkers, respondedAt }: Situation<Partition>,
   { isFull, takesQuiet }: Budget<Partition>,
   due: readonly Partition[],
   isLongPoll: boolean,
 ): number {
-  if (due.some(mayHaveBacklog)) return 0
+  if (due.some(each => mayHaveBacklog(each) && !isRepeated(each))) return 0
+  if (due.some(isRepeated)) return respondedAt + shortWait.minMs
   const isNeeded = (isLongPoll && hasQuiet && takesQuiet) || due.some(({ buffer }) => buffer.isEmpty || isFull)
   if (!isNeeded) return Number.POSITIVE_INFINITY
   return idleWorkers > 0 ? 0 : respondedAt + lingerMs

@@ -133,8 +133,10 @@ export class Cursor {
    * This is allowed in every state: with `autoCommit`, a member that gives up a partition applies a pending seek even
    * while initializing.
    */
-  sought(target: bigint | Reset): void {
+  sought(target: bigint | Reset, recordsToFetch?: number): void {
+    const { recordBytes } = this.records
     this.goTo(target)
+    if (recordsToFetch && recordBytes) this.records.fetchLimit = Math.ceil(recordsToFetch * recordBytes)
   }
 
   // ---- Lookups

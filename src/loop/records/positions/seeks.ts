@@ -138,11 +138,23 @@ export class Seeks {
   }
 
   private apply(state: PartitionState, offset: bigint): void {
+    const recordsToFetch = this.recordsToFetch(state, offset)
     this.pending.delete(state.name)
     this.applied.set(state, { offset, afterTurn: state.lastTurn })
     state.committed.sought()
-    state.cursor.sought(this.starts.targetOfSeek(state, offset))
+    state.cursor.sought(this.starts.targetOfSeek(state, offset), recordsToFetch)
     state.backoff.retryAt = 0
     if (state.cursor.position !== null) this.commits.moved(state)
+  }
+
+  /**
+   * An `eachMessage` that keeps pausing and seeking, as in a delay topic, discards most of each Fetch. So the next gets
+   * about twice the records between its last two seeks. `eachBatch` would notice that, and `minBytes` might not be reached.
+   */
+  private recordsToFetch(state: PartitionState, offset: bigint): number | undefined {
+    const { service } = this.run
+    const last = this.applied.get(state)?.offset ?? -1n
+    const isHabit = last >= 0n && last <= offset && service.isPaused(state.partition)
+    return isHabit && service.eachMessage && service.fetch.minBytes <= 1 ? 2 * Number(offset - last) + 1 : undefined
   }
 }

@@ -1,6 +1,6 @@
 // Handlers that ask for the same records again and again. They must get what the log holds by then, at no higher cost.
 import type { RunOptions, Service } from '../../driver/service'
-import { at, atMost, none, range, sleep } from '../helpers'
+import { at, atMost, below, none, range, sleep } from '../helpers'
 import { startPod, stop } from '../pods'
 import type { Script, Scripts } from '../script'
 
@@ -66,7 +66,40 @@ const waitsForMore: Script = async testbed => {
   sim.check('fetches', pod.sent('Fetch').length, atMost(1.2))
 }
 
+/** The handler resolves nothing, as during an outage of its database. */
+const resolvesNothing: Script = async testbed => {
+  const sim = testbed({ partitions: 6 })
+  for (const id of range(6)) sim.send(id, 10)
+  const pod = await startPod(sim, { eachBatchAutoResolve: false, eachBatch() {} }, { fromBeginning: true })
+  await sleep(3000)
+  sim.check('fetches', pod.sent('Fetch').length, atMost(1))
+}
+
+/** A rate limit by pause and seek, which is lifted. The record batches are larger than what the handler takes. */
+const limitIsLifted: Script = async testbed => {
+  const sim = testbed({ partitions: 3 })
+  for (const id of range(3)) for (const _ of range(20)) sim.send(id, 50, { size: 200 })
+  let limitedUntil = Number.POSITIVE_INFINITY
+  let calls = 0
+  const run = ({ consumer }: Service): RunOptions => ({
+    eachMessage({ partition, message, pause }) {
+      if (Date.now() >= limitedUntil || ++calls % 3 > 0) return sleep(1)
+      consumer.seek(at(message.offset, partition))
+      return setTimeout(pause(), 500)
+    },
+  })
+  const pod = await startPod(sim, run, { fromBeginning: true, maxWaitTimeInMs: 100 })
+  await sleep(10_000)
+  const before = pod.sent('Fetch').length
+  limitedUntil = Date.now()
+  await sim.until(() => range(3).every(id => sim.committed[id] === 1000))
+  sim.check('drainedAfterMs', Date.now() - limitedUntil, atMost(1.2))
+  sim.check('laterFetches', pod.sent('Fetch').length - before, below(60))
+}
+
 export default {
+  'refetches: eachBatch resolves nothing': resolvesNothing,
+  'refetches: a rate limit by pause and seek is lifted': limitIsLifted,
   'refetches: a record that blocks its partition is removed': poisonIsRemoved,
   'refetches: a delay topic is truncated before a deploy': delayedAreTruncated,
   'refetches: eachBatch waits for more records, with minBytes': waitsForMore,
