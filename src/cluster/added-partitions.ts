@@ -1,3 +1,4 @@
+import type { PartitionList } from '../protocol'
 import { includes, type Ranges, union } from '../support/ranges'
 import { now } from '../support/timing'
 import { nameOf } from './by-topic'
@@ -52,7 +53,7 @@ export class AddedPartitions {
   }
 
   /** @param added those of the `assigned` partitions that the leader lists as added */
-  roundEnded(topics: readonly string[], assigned: readonly Listed[], added: readonly Listed[]): void {
+  roundEnded(topics: readonly string[], assigned: readonly PartitionList[], added: readonly PartitionList[]): void {
     this.lastSizes = new Map(topics.map(topic => [topic, this.cluster.partitions(topic).length]))
     // The leader's metadata may be newer than this member's.
     for (const { topic, partitions } of assigned)
@@ -113,8 +114,3 @@ export class AddedPartitions {
 }
 
 const none: Ranges = []
-
-interface Listed {
-  readonly topic: string
-  readonly partitions: readonly number[]
-}

@@ -3,15 +3,10 @@ export const errorCodes = {
   NONE: 0,
   UNKNOWN_TOPIC_OR_PARTITION: 3,
   LEADER_NOT_AVAILABLE: 5,
-  NOT_LEADER_OR_FOLLOWER: 6,
-  REPLICA_NOT_AVAILABLE: 9,
   INVALID_TOPIC_EXCEPTION: 17,
   REBALANCE_IN_PROGRESS: 27,
   TOPIC_AUTHORIZATION_FAILED: 29,
-  KAFKA_STORAGE_ERROR: 56,
   SASL_AUTHENTICATION_FAILED: 58,
-  FENCED_LEADER_EPOCH: 74,
-  UNKNOWN_LEADER_EPOCH: 75,
 } as const
 
 /** The special timestamps with which ListOffsets asks for the start and the end of a log. */

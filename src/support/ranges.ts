@@ -7,8 +7,8 @@ export const maxRanges = 32
 export const includes = (ranges: Ranges, id: number): boolean =>
   ranges.some(([first, last]) => first <= id && id <= last)
 
-/** The ranges of `more` may overlap and come in any order. */
-export function union(ranges: Ranges, more: Ranges): Ranges {
+/** The given ranges may overlap and come in any order. */
+export function union(ranges: Ranges, more: Ranges = []): Ranges {
   const merged: [number, number][] = []
   for (const [first, last] of [...ranges, ...more].sort(([a], [b]) => a - b)) {
     const previous = merged.at(-1)
@@ -17,3 +17,7 @@ export function union(ranges: Ranges, more: Ranges): Ranges {
   }
   return merged
 }
+
+/** Formats ranges as `0-3,7`. */
+export const formatRanges = (ranges: Ranges): string =>
+  ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(',')

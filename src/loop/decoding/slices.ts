@@ -1,20 +1,29 @@
 import type { FetchedPartition } from '../../cluster/requests'
-import type { Batch } from '../../kafkajs/batch'
-import type { DecodedMessage } from '../../kafkajs/internals'
+import type { Batch, DecodedMessage } from '../../kafkajs/internals'
 import { abortedBatches } from './aborted'
 import { batchAt, endOfBatch, flags, isLegacy, viewOf } from './batch-format'
 import { int64At } from './int64'
 
-/** Whole record batches from one Fetch response. */
-export interface Slice {
-  /** How many `messages` it has; null if only decoding can tell. */
-  readonly size: number | null
-  /** Decompresses with the codecs that are registered in kafkajs. Rejects if any of the record batches is damaged. */
-  decode(): Promise<Decoded>
-}
+/** Whole record batches from one Fetch response, which are decoded at most once. */
+export class Slice {
+  private decoded: Promise<Batch> | undefined
 
-/** The lists of kafkajs' `Batch`: all records, those from the fetch offset on, and those of them that a handler gets. */
-export type Decoded = Readonly<Record<'rawMessages' | 'messagesWithinOffset' | 'messages', Batch['messages']>>
+  /** @param size how many `messages` it has; null if only decoding can tell */
+  constructor(
+    readonly size: number | null,
+    private readonly read: () => Promise<Batch>,
+  ) {}
+
+  /** Decompresses with the codecs that are registered in kafkajs. Rejects if any of the record batches is damaged. */
+  decode(): Promise<Batch> {
+    return (this.decoded ??= this.read())
+  }
+
+  /** The garbage collector finds out late that an old object is dead, and until then preserves all that it refers to. */
+  forget(): void {
+    this.decoded = undefined
+  }
+}
 
 /** What the headers of a slice's record batches tell. */
 interface Headers {
@@ -33,17 +42,15 @@ export function sliceRecords(
   minRecords: number,
   decode: (batches: Buffer) => Promise<DecodedMessage[]>,
 ): Slice[] {
-  const sliceOf = (batches: Buffer, { size, hidden }: Headers): Slice => ({
-    size,
-    async decode() {
+  const sliceOf = (batches: Buffer, { size, hidden }: Headers): Slice =>
+    new Slice(size, async () => {
       const rawMessages = await decode(batches)
       const messagesWithinOffset = size === null ? from(fetchOffset, rawMessages) : rawMessages
       const messages = hidden
         ? messagesWithinOffset.filter(({ batchContext }) => !hidden.has(batchContext!.firstOffset))
         : messagesWithinOffset
       return { rawMessages, messagesWithinOffset, messages }
-    },
-  })
+    })
   if (isLegacy(records)) return [sliceOf(records, { size: null })]
 
   const view = viewOf(records)

@@ -32,7 +32,7 @@ test('a fatal error of a request counts like one of the handler, but not again d
   const { retries, a, crash } = fakeRun()
   retries.requestFailed(a, error)
   retries.requestFailed(a, new Error('again'))
-  expect([retries.errorOf(a), retries.keepsFailing, crash.mock.calls]).toEqual([error, false, []])
+  expect([retries.failureOf(a)?.error, retries.keepsFailing, crash.mock.calls]).toEqual([error, false, []])
 })
 
 test('a lasting denial crashes the consumer', async () => {
@@ -51,7 +51,7 @@ test.each([({ run }: FakeRun) => run.stop(), ({ a }: FakeRun) => (a.partition.ph
     end(fake)
     fake.retries.requestFailed(fake.a, retriableError('no'))
     fake.retries.failed(fake.a, error)
-    expect([fake.a.backoff.retryAt, fake.retries.errorOf(fake.a)]).toEqual([0, undefined])
+    expect([fake.a.backoff.retryAt, fake.retries.failureOf(fake.a)?.error]).toEqual([0, undefined])
   },
 )
 
@@ -94,7 +94,7 @@ test('a rebalance resets the retry count, but a handler that throws again keeps 
 test.each([22, 25, 27])('the group error %i from a handler is retried, and does not count as failing', async code => {
   const fake = fakeRun({ maxWaitTime: 0 })
   for (const _ of [1, 2]) await backoffOf(fake, fake.a, kafkaError(code))
-  expect(fake.retries.errorOf(fake.a)).toMatchObject({ name: 'Error', retriable: true })
+  expect(fake.retries.failureOf(fake.a)?.error).toMatchObject({ name: 'Error', retriable: true })
   expect(fake.retries.keepsFailing).toBe(false)
 })
 
@@ -102,7 +102,7 @@ test('during a back-off, a further error uses up no retry, and the partition can
   const { retries, a } = fakeRun()
   const second = new Error('again')
   for (const each of [error, second]) retries.failed(a, each)
-  expect([retries.errorOf(a), retries.mayAttemptOrWake(a)]).toEqual([second, false])
+  expect([retries.failureOf(a)?.error, retries.mayAttemptOrWake(a)]).toEqual([second, false])
   retries.endStreak(a)
-  expect([retries.errorOf(a), retries.mayAttemptOrWake(a)]).toEqual([undefined, true])
+  expect([retries.failureOf(a)?.error, retries.mayAttemptOrWake(a)]).toEqual([undefined, true])
 })

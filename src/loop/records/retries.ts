@@ -37,6 +37,10 @@ class Streak {
   failedAt = now()
 
   constructor(public error: unknown) {}
+
+  get isBackingOff(): boolean {
+    return this.attempt === null || now() < this.dueAt
+  }
 }
 
 /**
@@ -224,19 +228,8 @@ export class Retries {
     return streak && (streak.isPostponed || streak.isSlow ? 'last' : 'first')
   }
 
-  /** The opposite of `mayAttemptOrWake()`, for an observer, which must not wake the consume loop. */
-  isBackingOff(state: PartitionState): boolean {
-    const streak = this.streaks.get(state)
-    return streak !== undefined && (streak.attempt === null || now() < streak.dueAt)
-  }
-
-  /** When the error of `errorOf()` happened, by `now()`; null if there is none. */
-  failedAt(state: PartitionState): number | null {
-    return this.streaks.get(state)?.failedAt ?? null
-  }
-
-  /** The last error of the partition's handler; undefined if the handler has succeeded since, or has never failed. */
-  errorOf(state: PartitionState): unknown {
-    return this.streaks.get(state)?.error
+  /** The partition's latest error; undefined if it has succeeded since. It is for observers, and wakes nobody. */
+  failureOf(state: PartitionState): Readonly<Pick<Streak, 'error' | 'failedAt' | 'isBackingOff'>> | undefined {
+    return this.streaks.get(state)
   }
 }

@@ -1,7 +1,7 @@
 import type { FetchedPartition, MemberIdentity, Offsets } from '../../cluster/requests'
-import type { Batch } from '../../kafkajs/batch'
+import type { Batch } from '../../kafkajs/internals'
 import type { Settings } from '../../kafkajs/settings'
-import type { Decoded, Slice } from '../decoding/slices'
+import type { Slice } from '../decoding/slices'
 import type { Partition } from '../group/partitions'
 
 /** The options and handlers of the application ("the service"). `src/loop/run/service.ts` reads them from kafkajs. */
@@ -23,7 +23,7 @@ export interface Service extends Readonly<Settings['loop']> {
   /** Cuts fetched records into slices of at least `minRecords`, which can be decoded one by one. */
   slice(topic: string, fetchOffset: bigint, fetched: FetchedPartition, minRecords: number): Slice[]
   /** Makes the argument of `eachBatch` from consecutive slices of one partition. */
-  batchOf(partition: Partition, fetchOffset: bigint, highWatermark: bigint, slices: readonly Decoded[]): Batch
+  batchOf(partition: Partition, fetchOffset: bigint, highWatermark: bigint, slices: readonly Batch[]): Batch
   /** The error that kafkajs' `heartbeat()` and commits reject with in a rebalance. */
   rebalanceError(): Error
 }

@@ -1,6 +1,7 @@
 import { nameOf } from '../../cluster/by-topic'
 import type { Cluster } from '../../cluster/cluster'
 import type { Reporter } from '../../report/reporter'
+import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
 import { now, timers } from '../../support/timing'
 import type { Coordinator } from '../group/coordinator'
@@ -52,8 +53,7 @@ export class RunState {
   handledAt = 0
   /** When the last pass over all partitions was made. */
   private reviewedAt = now()
-  private timer: NodeJS.Timeout | undefined
-  private timerAt = Number.POSITIVE_INFINITY
+  private readonly alarm = new Alarm(() => this.wake())
   /** The partitions that the next call of `update` has to look at; null if no call is scheduled. */
   private changed: Set<PartitionState> | 'all' | null = null
   /** By topic, the partitions that the loop has found paused. Only these are woken when the whole topic is resumed. */
@@ -153,21 +153,14 @@ export class RunState {
    */
   isDueOrWake(time: number): boolean {
     if (time === 0 || time <= now()) return true
-    if (time < this.timerAt) {
-      timers.clearTimeout(this.timer)
-      this.timerAt = time
-      this.timer = timers.setTimeout(() => {
-        this.timerAt = Number.POSITIVE_INFINITY
-        this.wake()
-      }, time - now())
-    }
+    this.alarm.ringBy(time)
     return false
   }
 
   stop(): void {
     this.isRunning = false
     this.stoppedAt = now()
-    timers.clearTimeout(this.timer)
+    this.alarm.clear()
     this.membership.changed.notify()
   }
 }

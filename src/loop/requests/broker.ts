@@ -36,6 +36,7 @@ type ErrorCodes = PartitionResults<{ errorCode?: number }> & { errorCode?: numbe
  */
 export function brokerOf(line: Line): Broker {
   const { modules, versions, groupInstanceId, allowAutoTopicCreation, send } = line
+  const { createErrorFromCode } = modules.protocolErrors
   const newest = (apiKey: number) => versions[apiKey]?.maxVersion ?? -1
   const offers = ({ apiKey, apiVersion }: Api) =>
     apiVersion <= newest(apiKey) && apiVersion >= versions[apiKey]!.minVersion
@@ -59,7 +60,6 @@ export function brokerOf(line: Line): Broker {
 
   /** kafkajs throws if any partition has an error. This sets its `error` instead, so that the rest stays usable. */
   function parse<Response extends ErrorCodes>(response: Response): Response {
-    const { createErrorFromCode } = modules.protocolErrors
     if (response.errorCode && !sessionErrors.includes(response.errorCode)) throw createErrorFromCode(response.errorCode)
     const errors = []
     for (const { partitions } of response.responses)
@@ -96,7 +96,9 @@ export function brokerOf(line: Line): Broker {
         ? send({ ...stableOffsetsCall(request), parse })
         : encoded<OffsetsResponse>('OffsetFetch', request, { parse }),
     offsetForLeaderEpoch: request =>
-      offers(epochEndsApi) ? send(epochEndsCall(request)) : Promise.reject(unsupported(epochEndsApi)),
+      offers(epochEndsApi)
+        ? send(epochEndsCall(request, createErrorFromCode))
+        : Promise.reject(unsupported(epochEndsApi)),
     offsetCommit(request) {
       const api = best(offsetCommitApi)
       const body: Call['body'] = writer => writeOffsetCommit(writer, request, api.apiVersion)

@@ -7,24 +7,12 @@ import { Fields } from './response-fields'
 export const epochEndsApi = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
 const consumerReplicaId = -1
 const unknownEpoch = -1
-/**
- * No error, and the errors of a partition whose leader is changing. Any other code means that the request is refused.
- */
-const usualCodes: readonly number[] = [
-  errorCodes.NONE,
-  errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
-  errorCodes.LEADER_NOT_AVAILABLE,
-  errorCodes.NOT_LEADER_OR_FOLLOWER,
-  errorCodes.REPLICA_NOT_AVAILABLE,
-  errorCodes.KAFKA_STORAGE_ERROR,
-  errorCodes.FENCED_LEADER_EPOCH,
-  errorCodes.UNKNOWN_LEADER_EPOCH,
-]
 
 type Request = Parameters<Broker['offsetForLeaderEpoch']>[0]
+type ErrorOf = (code: number) => Error & { retriable?: boolean }
 
 /** The request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks. */
-export const epochEndsCall = ({ topics }: Request): Call<EpochEndsResponse> => ({
+export const epochEndsCall = ({ topics }: Request, errorOf: ErrorOf): Call<EpochEndsResponse> => ({
   api: epochEndsApi,
   body(writer) {
     writer.int32(consumerReplicaId)
@@ -33,7 +21,7 @@ export const epochEndsCall = ({ topics }: Request): Call<EpochEndsResponse> => (
     })
   },
   read: whole(decode),
-  parse,
+  parse: response => parse(response, errorOf),
 })
 
 function decode(bytes: Buffer) {
@@ -51,10 +39,10 @@ function decode(bytes: Buffer) {
   return { responses: fields.array(() => ({ topic: fields.string(), partitions: fields.array(readPartition) })) }
 }
 
-/** Throws if the response is empty, or if the broker has refused the request for every partition. */
-function parse(response: EpochEndsResponse): EpochEndsResponse {
+/** Throws if the response is empty, or if every partition has an error that a changing leader does not explain. */
+function parse(response: EpochEndsResponse, errorOf: ErrorOf): EpochEndsResponse {
   const codes = response.responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
-  if (codes.some(code => usualCodes.includes(code))) return response
+  if (codes.some(code => code === errorCodes.NONE || errorOf(code).retriable)) return response
   const [errorCode] = codes
   if (errorCode === undefined) throw Object.assign(new Error('the response is empty'), { name: 'EmptyResponseError' })
   throw Object.assign(new Error(`error code ${errorCode}`), { errorCode })

@@ -92,7 +92,10 @@ test.each([0, 1, 4, 5, 7, 11])('version %i is read alike wherever it is cut into
 test('a response that ends early or is damaged throws only at its end', async () => {
   const bytes = response(11, await emptied(10))
   for (let at = 0; at < bytes.length; at++) {
-    expect(() => read(bytes.subarray(0, at), 11)).toThrow(RangeError)
+    const readPart = () => read(bytes.subarray(0, at), 11)
+    // As in kafkajs, an end within the records only cuts a batch off.
+    if (at < response(11).length) expect(readPart).toThrow(RangeError)
+    else expect(readPart().responses[0]!.partitions[0]!.nextOffset).toBe(-1n)
     for (const byte of [0, 5, 0x7f, 0xff])
       readFetchResponse(11, 4 + bytes.length).add(Buffer.from(bytes).fill(byte, at, at + 1))
   }

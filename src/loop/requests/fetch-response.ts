@@ -1,4 +1,4 @@
-import { type FetchedPartition, type FetchResponse, noRecords } from '../../cluster/requests'
+import { type FetchedPartition, type FetchResponse, withoutRecords } from '../../cluster/requests'
 import { batchAt } from '../decoding/batch-format'
 import type { BodyReader } from './call'
 import { ArrivingFields } from './response-fields'
@@ -50,16 +50,10 @@ function* parse(fields: ArrivingFields, version: number, size: number): Generato
     responses.push({ topic: fields.string(nameLength), partitions })
     for (let count = fields.int32(); count > 0; count--) {
       while (fields.left < 14 + since(4, 12) + since(5, logStartOffsetBytes)) yield
-      const fetched: (typeof partitions)[number] = {
-        partition: fields.int32(),
-        errorCode: fields.int16(),
-        highWatermark: fields.int64(),
-        lastStableOffset: version >= 4 ? fields.int64() : -1n,
-        abortedTransactions: [],
-        preferredReadReplica: -1,
-        ...noRecords,
-      }
+      const fetched = Object.assign(withoutRecords(fields.int32()), { errorCode: fields.int16() })
       partitions.push(fetched)
+      fetched.highWatermark = fields.int64()
+      if (version >= 4) fetched.lastStableOffset = fields.int64()
       fields.skip(since(5, logStartOffsetBytes))
       for (let aborted = version >= 4 ? fields.int32() : 0; aborted > 0; aborted--) {
         while (fields.left < abortedBytes) yield
@@ -72,7 +66,7 @@ function* parse(fields: ArrivingFields, version: number, size: number): Generato
       if (length <= 0) continue
       const bytes = allocate(length)
       for (let at = fields.copyTo(bytes, 0); at < length; at += fields.copyTo(bytes, at)) yield
-      Object.assign(fetched, wholeBatches(bytes, allocate))
+      addWholeBatches(fetched, bytes, allocate)
     }
   }
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
@@ -88,14 +82,11 @@ function toJSON(this: { responses: unknown }): unknown {
 }
 
 /**
- * Returns the complete record batches at the start of `bytes`, and the offset after them. It stops at a batch that the
+ * Takes the complete record batches at the start of `bytes`, and the offset after them. It stops at a batch that the
  * broker has cut off at the size limit, and at a batch in another message format than the first, because kafkajs
  * decodes only one format at a time. The next Fetch gets the batches that are left out.
  */
-function wholeBatches(
-  bytes: Buffer,
-  allocate: (size: number) => Buffer,
-): Pick<FetchedPartition, keyof typeof noRecords> {
+function addWholeBatches(fetched: FetchedPartition, bytes: Buffer, allocate: (size: number) => Buffer): void {
   let last = -1
   let end = 0
   while (end + batchAt.magic < bytes.length && bytes[end + batchAt.magic] === bytes[batchAt.magic]) {
@@ -104,18 +95,16 @@ function wholeBatches(
     last = end
     end = next
   }
-  if (last < 0) return noRecords
+  if (last < 0) return
   const isLegacy = bytes[batchAt.magic]! < 2
   // The decoder reports a batch that is shorter than its header.
   const delta =
     isLegacy || last + batchAt.firstTimestamp > bytes.length ? 0 : bytes.readInt32BE(last + batchAt.lastOffsetDelta)
-  let records = end < bytes.length ? bytes.subarray(0, end) : bytes
+  fetched.records = end < bytes.length ? bytes.subarray(0, end) : bytes
   // The limits of memory count only the whole batches, so a large rest must not stay alive with them.
-  if (bytes.length - end > end / 4) records = allocate(end).fill(records)
-  return {
-    records,
-    nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n,
-    firstEpoch: isLegacy ? -1 : bytes.readInt32BE(batchAt.leaderEpoch),
-    lastEpoch: isLegacy ? -1 : bytes.readInt32BE(last + batchAt.leaderEpoch),
-  }
+  if (bytes.length - end > end / 4) fetched.records = allocate(end).fill(fetched.records)
+  fetched.nextOffset = bytes.readBigInt64BE(last) + BigInt(delta) + 1n
+  if (isLegacy) return
+  fetched.firstEpoch = bytes.readInt32BE(batchAt.leaderEpoch)
+  fetched.lastEpoch = bytes.readInt32BE(last + batchAt.leaderEpoch)
 }

@@ -50,26 +50,15 @@ function decode(bytes: Buffer) {
   }
 }
 
-/** A path of broker ids from the root. It has `ids` once a list has ended there. */
-interface Node {
-  ids?: number[]
-  readonly next: Map<number, Node>
-}
-
 /**
  * Returns a reader for lists of broker ids. Every member reads the metadata of all partitions of its topics, and a
  * cluster has few different lists of replicas. So equal lists are one array, which nobody may change.
  */
 function sharingLists(fields: Fields): () => number[] {
-  const root: Node = { next: new Map() }
-  const read: number[] = []
+  const lists = new Map<string, number[]>()
   return () => {
-    const count = Math.max(0, fields.int32())
-    let node = root
-    for (let i = 0; i < count; i++) {
-      const id = (read[i] = fields.int32())
-      node = node.next.get(id) ?? node.next.set(id, { next: new Map() }).get(id)!
-    }
-    return (node.ids ??= read.slice(0, count))
+    const ids = fields.array(() => fields.int32())
+    const key = ids.join()
+    return lists.get(key) ?? lists.set(key, ids).get(key)!
   }
 }

@@ -7,21 +7,6 @@ import type { Group } from '../group/group'
 import type { Partition } from '../group/partitions'
 import type { BatchSummary, RecordEvents } from '../records/service'
 
-/** The names of kafkajs' consumer events. Joining the prefix anew for each batch would be slow. */
-const eventNames = {
-  connect: 'consumer.connect',
-  rebalancing: 'consumer.rebalancing',
-  group_join: 'consumer.group_join',
-  received_unsubscribed_topics: 'consumer.received_unsubscribed_topics',
-  heartbeat: 'consumer.heartbeat',
-  fetch_start: 'consumer.fetch_start',
-  fetch: 'consumer.fetch',
-  start_batch_process: 'consumer.start_batch_process',
-  end_batch_process: 'consumer.end_batch_process',
-  commit_offsets: 'consumer.commit_offsets',
-}
-type EventName = keyof typeof eventNames
-
 /** Emits the instrumentation events and log lines of a kafkajs consumer, with the payloads and texts of kafkajs. */
 export class Events implements RecordEvents {
   constructor(
@@ -29,12 +14,12 @@ export class Events implements RecordEvents {
     private readonly group: Group,
   ) {}
 
-  emit(event: EventName, payload?: object): void {
-    guardListeners(this.group.reporter, () => this.runner.instrumentationEmitter.emit(eventNames[event], payload))
+  emit(event: `consumer.${string}`, payload?: object): void {
+    guardListeners(this.group.reporter, () => this.runner.instrumentationEmitter.emit(event, payload))
   }
 
-  hasListeners(event: EventName): boolean {
-    return this.runner.instrumentationEmitter.emitter.listenerCount(eventNames[event]) > 0
+  hasListeners(event: `consumer.${string}`): boolean {
+    return this.runner.instrumentationEmitter.emitter.listenerCount(event) > 0
   }
 
   unknownMember(error: string): void {
@@ -48,7 +33,7 @@ export class Events implements RecordEvents {
     // In a cooperative group this event follows an ordinary change of partitions, so it deserves no warning.
     const level = this.group.subscription.isCooperative ? 'debug' : 'warn'
     this.runner.logger[level]('The group is rebalancing, re-joining', { ...this.member, error: reason })
-    this.emit('rebalancing', this.member)
+    this.emit('consumer.rebalancing', this.member)
   }
 
   groupJoin(round: Round, assigned: readonly Partition[]): void {
@@ -57,7 +42,7 @@ export class Events implements RecordEvents {
     const memberAssignment = Object.fromEntries(listOf(assigned).map(({ topic, partitions }) => [topic, partitions]))
     const isLeader = leaderId === memberId
     const payload = { groupId, memberId, leaderId, isLeader, memberAssignment, groupProtocol, duration }
-    this.emit('group_join', payload)
+    this.emit('consumer.group_join', payload)
     logger.info('Consumer has joined the group', payload)
   }
 
@@ -67,29 +52,31 @@ export class Events implements RecordEvents {
     const topicsNotSubscribed = assignedTopics.filter(topic => !subscribed.has(topic))
     if (topicsNotSubscribed.length === 0) return
     const payload = { ...this.member, generationId, assignedTopics, topicsSubscribed, topicsNotSubscribed }
-    this.emit('received_unsubscribed_topics', payload)
+    this.emit('consumer.received_unsubscribed_topics', payload)
     logger.warn('Consumer group received unsubscribed topics', payload)
   }
 
   fetchStarted(nodeId: number): void {
-    if (this.hasListeners('fetch_start')) this.emit('fetch_start', { nodeId: String(nodeId) })
+    if (this.hasListeners('consumer.fetch_start')) this.emit('consumer.fetch_start', { nodeId: String(nodeId) })
   }
 
   /** Emits FETCH. Its field `numberOfBatches` is always 0, because kafkajs 2.2 always reports 0 too. */
   fetchEnded(nodeId: number, duration: number): void {
-    if (this.hasListeners('fetch')) this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
+    if (this.hasListeners('consumer.fetch'))
+      this.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
   }
 
   batchStarted(batch: BatchSummary): void {
-    if (this.hasListeners('start_batch_process')) this.emit('start_batch_process', payloadOf(batch))
+    if (this.hasListeners('consumer.start_batch_process')) this.emit('consumer.start_batch_process', payloadOf(batch))
   }
 
   batchEnded(batch: BatchSummary, duration: number): void {
-    if (this.hasListeners('end_batch_process')) this.emit('end_batch_process', { ...payloadOf(batch), duration })
+    if (this.hasListeners('consumer.end_batch_process'))
+      this.emit('consumer.end_batch_process', { ...payloadOf(batch), duration })
   }
 
   committed(request: () => MemberIdentity & Offsets): void {
-    if (this.hasListeners('commit_offsets')) this.emit('commit_offsets', request())
+    if (this.hasListeners('consumer.commit_offsets')) this.emit('consumer.commit_offsets', request())
   }
 
   handlerFailed({ topic, id: partition }: Partition, offset: bigint, error: unknown): void {

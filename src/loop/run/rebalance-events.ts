@@ -117,7 +117,7 @@ export class RebalanceEvents {
     if (!records.isRunning) return
     this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
-    if (!this.emitting || !events.hasListeners('rebalancing')) return
+    if (!this.emitting || !events.hasListeners('consumer.rebalancing')) return
     await within(this.emitting, membership.options.drainTimeoutMs)
     // The event may wait for the handler of another partition. A move before it would repeat the uncommitted records.
     const isInTime = () =>
@@ -139,7 +139,7 @@ export class RebalanceEvents {
         await membership.changed.until(() => !this.awaitsListener || this.isAway, this.pauses.until)
       const mayDiscard =
         !membership.options.serviceKeepsUncommittedRecords &&
-        (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
+        (events.hasListeners('consumer.rebalancing') || events.hasListeners('consumer.group_join'))
       if (mayDiscard) await rewinds.finishCalls()
       if (this.records.isRunning) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
     } while (this.isDue)

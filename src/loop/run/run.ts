@@ -86,7 +86,7 @@ export class Run {
       // The application may call `stop()` during any `await`, so `ending` is checked again after each step.
       if (!isConnected) await consumerGroup.cluster.connect()
       if (this.ending) return
-      this.events.emit('connect')
+      this.events.emit('consumer.connect')
       if (!isConnected) await consumerGroup.cluster.refreshMetadataIfNecessary()
       if (this.ending) return
       if (!isConnected) this.takeMetadata(consumerGroup.cluster.brokerPool)
@@ -188,7 +188,7 @@ export class Run {
     if (!this.records.isRunning || elapsed < this.settings.heartbeatInterval || this.loop.hangs.hangsFor(elapsed))
       return
     this.heartbeatEventAt = now()
-    this.events.emit('heartbeat', this.group.coordinator.identity)
+    this.events.emit('consumer.heartbeat', this.group.coordinator.identity)
   }
 
   /**

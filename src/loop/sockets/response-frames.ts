@@ -1,4 +1,5 @@
 import type { OnReadOpts } from 'node:net'
+import type { BodyReader } from '../requests/call'
 
 const sizeBytes = 4
 /**
@@ -7,26 +8,19 @@ const sizeBytes = 4
  */
 const scratch = Buffer.allocUnsafeSlow(2 ** 18)
 
-/** Gets the body of one response. */
-export interface Receiver {
-  /** **The piece is overwritten after this call.** */
-  add(piece: Buffer): void
-  end(): void
-}
-
 /** Cuts what is read from a socket into responses, and passes each on as it arrives. */
 export class ResponseFrames {
   /** A response begins with its size, which does not count itself, and its correlation id. */
   hasCorrelationIds = true
   /** The beginning of a header that is not complete yet. */
   private header: Buffer | null = null
-  private receiver: Receiver | null = null
+  private receiver: BodyReader<void> | null = null
   private missing = 0
 
   /** @param onBytes called whenever bytes have arrived */
   constructor(
     private readonly onBytes: () => void,
-    private readonly onResponse: (correlationId: number, size: number) => Receiver,
+    private readonly onResponse: (correlationId: number, size: number) => BodyReader<void>,
   ) {}
 
   /**

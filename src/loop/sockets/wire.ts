@@ -7,7 +7,7 @@ import { now } from '../../support/timing'
 import type { Api, BodyReader, Call, Send, Versions } from '../requests/call'
 import type { Client, Config } from './client'
 import type { Exchange, Sender } from './exchange'
-import { type Receiver, ResponseFrames } from './response-frames'
+import { ResponseFrames } from './response-frames'
 import { ResponseWatch, waitsForOthers } from './response-watch'
 import { askVersions, authenticate } from './sign-in'
 import { Stream } from './stream'
@@ -200,7 +200,7 @@ export class Wire {
     return false
   }
 
-  private receive(correlationId: number, size: number): Receiver {
+  private receive(correlationId: number, size: number): BodyReader<void> {
     const request = this.inFlight.find(each => each.correlationId === correlationId)
     const body = request?.call.read(request.call.api.apiVersion, size)
     const end = () => {

@@ -33,6 +33,6 @@ test.each([
 })
 
 test('an outage can still excuse a broker that no longer leads the partition', async () => {
-  const finding = await findingFor(3, -1, errorCodes.NOT_LEADER_OR_FOLLOWER)
+  const finding = await findingFor(3, -1, 6)
   expect(finding).toEqual({ verdict: 'fails', seen: expect.stringContaining('names no end') })
 })

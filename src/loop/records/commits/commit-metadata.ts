@@ -1,6 +1,6 @@
 import type { KnownTopics } from '../../../cluster/known-topics'
 import type { PartitionOffset } from '../../../cluster/requests'
-import { includes, maxRanges, type Ranges } from '../../../support/ranges'
+import { formatRanges, includes, maxRanges, type Ranges } from '../../../support/ranges'
 import type { Service } from '../service'
 
 /** Groups keep these bytes in their commits, so every later release has to read them. */
@@ -15,10 +15,8 @@ export function parseMetadata(metadata: string | null | undefined): { count: num
   return { count: Number(count), committed: ranges.map(([first, last = first]) => [first!, last!]) }
 }
 
-function formatMetadata(count: number, committed: Ranges): string {
-  const list = committed.slice(0, maxRanges).map(([first, last]) => (first === last ? first : `${first}-${last}`))
-  return list.length > 0 ? `${prefix}${count} committed=${list.join(',')}` : prefix + count
-}
+const formatMetadata = (count: number, committed: Ranges): string =>
+  committed.length > 0 ? `${prefix}${count} committed=${formatRanges(committed.slice(0, maxRanges))}` : prefix + count
 
 /**
  * Lets commits say in their metadata how many partitions their topic had while the group was already reading it. A

@@ -51,9 +51,9 @@ interface Pending extends Commit {
   failure?: CommitFailure
   readonly callbacks: Callback[]
   backoff: Backoff
-  isBackingOff: boolean
+  isBackingOff?: boolean
   /** Whether it was last sent with the package's metadata (see `CommitMetadata`). */
-  hasMetadata: boolean
+  hasMetadata?: boolean
 }
 
 /**
@@ -81,7 +81,7 @@ export class CommitQueue {
    * The partitions whose queued commit the next `send()` has to look at. A commit that is backing off, or waits for a
    * commit in flight, is taken out of this set until that wait ends.
    */
-  private unchecked = new Set<string>()
+  private readonly unchecked = new Set<string>()
   /**
    * Since when commits have been failing, by `now()`. Cleared when the coordinator accepts all offsets of a request.
    */
@@ -122,21 +122,11 @@ export class CommitQueue {
   }
 
   add(commit: Commit, callback: Callback): void {
-    const { topic, name, entry, state } = commit
+    const { name } = commit
     const queued = this.queued.get(name)
     const sent = this.inFlight.get(name)
     const pending = queued ? Object.assign(queued, commit) : sent && isSame(sent, commit) ? sent : undefined
-    if (!pending)
-      this.queued.set(name, {
-        topic,
-        name,
-        entry,
-        state,
-        callbacks: [callback],
-        backoff: new Backoff(),
-        isBackingOff: false,
-        hasMetadata: false,
-      })
+    if (!pending) this.queued.set(name, { callbacks: [callback], backoff: new Backoff(), ...commit })
     else if (!pending.callbacks.includes(callback)) pending.callbacks.push(callback)
     this.unchecked.add(name)
   }
@@ -151,7 +141,8 @@ export class CommitQueue {
   /** Sends the queued commits now, without waiting for the requests of other partitions. */
   send(): void {
     const commits: Pending[] = []
-    for (const name of this.takeUnchecked()) {
+    for (const name of this.unchecked) {
+      this.unchecked.delete(name)
       const pending = this.queued.get(name)
       if (!pending) continue
       const isLost = pending.state ? pending.state.partition.phase === 'gone' : !this.run.membership.isAlive
@@ -162,13 +153,6 @@ export class CommitQueue {
     }
     if (commits.length > 0) this.run.inBackground(() => this.request(commits))
     this.waits.update()
-  }
-
-  private takeUnchecked(): Iterable<string> {
-    const { unchecked } = this
-    if (unchecked.size === 0) return []
-    this.unchecked = new Set()
-    return unchecked
   }
 
   private async request(commits: readonly Pending[]): Promise<void> {

@@ -12,7 +12,11 @@ export class CommitWaits {
     private readonly queue: { stall: unknown; hasUnsent(name: string): boolean; latest(name: string): unknown },
   ) {}
 
-  add(name: string, until: Wait['until'], end: () => void): void {
+  /**
+   * Calls `end` once the partition's commits are sent, or accepted. It does not wait for retries: the coordinator refuses
+   * commits during a rebalance, and consumption goes on meanwhile, as far as `CommitLimits` allow.
+   */
+  add({ name }: { name: string }, until: Wait['until'], end: () => void): void {
     const wait = { name, until, end }
     if (this.isOver(wait)) end()
     else this.waits.push(wait)

@@ -94,7 +94,7 @@ test('a handler waits for a commit until that is overdue, which is later if the 
   const { commits, a, requests } = fake
   // The alarm lets the event loop read the sockets first, which takes a fake timer a millisecond.
   const waitMs = async (until: 'sent' | 'accepted') =>
-    (await timed(new Promise<void>(end => commits.waitBriefly(a, until, end))))[1]
+    (await timed(new Promise<void>(end => commits.queue.waits.add(a, until, end))))[1]
   void commit(fake, 1)
   expect([await waitMs('sent'), await waitMs('accepted'), await waitMs('accepted')]).toEqual([0, overdueMs + 1, 0])
   expect(commits.limits.areReached).toBe(true)
@@ -247,7 +247,7 @@ test("a partition's first commit, still pending, is not overwritten at a release
   await pass(chooseStartMs)
   void commit(fake, 9)
   void makeLastCommits([a], fake)
-  expect(await durationOf(new Promise<void>(end => commits.waitBriefly(a, 'sent', end)))).toBe(0)
+  expect(await durationOf(new Promise<void>(end => commits.queue.waits.add(a, 'sent', end)))).toBe(0)
   commits.withdrawIf(a, offset => offset > 5n, true)
   await requests[0]!.respond()
   expect(sentCommits()).toEqual(['0@9', '0@3'])

@@ -132,7 +132,7 @@ export class Commits {
    */
   async autoCommitAndWait(state: PartitionState): Promise<void> {
     this.autoCommit(true)
-    await new Promise<void>(resolve => this.waitBriefly(state, 'accepted', resolve))
+    await new Promise<void>(resolve => this.queue.waits.add(state, 'accepted', resolve))
     this.lastCommitAt = now()
   }
 
@@ -155,15 +155,6 @@ export class Commits {
       if (position !== this.sentOffset(state) && position !== null) this.addAutoCommit(state, position)
     }
     if (isUrgent || this.queue.isIdle) this.queue.send()
-  }
-
-  /**
-   * Calls `then` once the partition's commits are sent, or accepted, or a commit is overdue. It does not wait
-   * for retries: the coordinator refuses commits during a rebalance, and consumption goes on meanwhile, as far as
-   * `limits` allow.
-   */
-  waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted', then: () => void): void {
-    this.queue.waits.add(name, until, then)
   }
 
   /** Called after a rebalance. The coordinator accepts commits again, so failed ones are retried without back-off. */

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, jest, test } from '@jest/globals'
 import type { FetchedPartition } from '../../../cluster/requests'
+import { Slice } from '../../decoding/slices'
 import { minBytes as minMovedBytes } from '../../decoding/young-memory'
 import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, records, slicesOf } from '../testing/fake-run'
@@ -49,7 +50,7 @@ test('a large buffer whose memory has moved is decoded whole, and still counts',
 
 test('records are decoded ahead once, and an error of that is thrown when they are taken', async () => {
   const decode = jest.fn(() => Promise.reject(new Error('corrupt')))
-  const { buffer, cursor } = fakeRun({ slice: () => [{ size: 1, decode }] }).a
+  const { buffer, cursor } = fakeRun({ slice: () => [new Slice(1, decode)] }).a
   buffer.decodeAhead()
   cursor.recordsFetched(records(0, 1))
   buffer.decodeAhead()

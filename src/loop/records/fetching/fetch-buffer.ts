@@ -1,9 +1,10 @@
 import type { FetchedPartition } from '../../../cluster/requests'
 import { now } from '../../../support/timing'
+import type { Slice } from '../../decoding/slices'
 import { rejuvenated } from '../../decoding/young-memory'
 import type { Partition } from '../../group/partitions'
 import type { Service } from '../service'
-import { CachedSlice, OpenBatch } from './open-batch'
+import { OpenBatch } from './open-batch'
 
 /** The records that one Fetch response contained for one partition. */
 interface Chunk {
@@ -13,14 +14,14 @@ interface Chunk {
   readonly bytes: number
   readonly fetchedAt: number
   /** Only if it is decoded ahead. */
-  slices?: CachedSlice[] | undefined
+  slices?: Slice[] | undefined
 }
 
 /** `eachMessage` gets its records from slices of at least this many. */
 export const sliceSize = 128
 
 /** The view of a buffer for all code except `Cursor`: it can take records, but not add any or set the fetch offset. */
-export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add'>>
+export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add' | 'backlogSeen'>>
 
 /**
  * The records of one partition fetched but not yet handled. Decoded records take many times more memory than the
@@ -29,9 +30,10 @@ export type BufferedRecords = Readonly<Omit<FetchBuffer, 'add'>>
 export class FetchBuffer {
   /** Whether its last records reached the end of the log. Newer ones that a response had no room for change nothing. */
   keepsUp = false
+  /** Whether the partition had more records at the broker than the last Fetch returned. Null before any response. */
+  hasBacklog: boolean | null = null
   /** When `hasBacklog` last became true, by `now()`. */
   backlogSince = 0
-  #hasBacklog: boolean | null = null
   open: OpenBatch | null = null
   /** The size that the batch in `open` had before it was decoded. */
   openBytes = 0
@@ -51,14 +53,9 @@ export class FetchBuffer {
     public fetchOffset = -1n,
   ) {}
 
-  /** Whether the partition had more records at the broker than the last Fetch returned. Null before any response. */
-  get hasBacklog(): boolean | null {
-    return this.#hasBacklog
-  }
-
-  set hasBacklog(hasBacklog: boolean) {
-    if (hasBacklog && !this.#hasBacklog) this.backlogSince = now()
-    this.#hasBacklog = hasBacklog
+  backlogSeen(hasBacklog: boolean): void {
+    if (hasBacklog && !this.hasBacklog) this.backlogSince = now()
+    this.hasBacklog = hasBacklog
     this.keepsUp ||= !hasBacklog
     if (this.isEmpty) this.fetchLimit = Number.POSITIVE_INFINITY
   }
@@ -153,15 +150,18 @@ export class FetchBuffer {
     this.fetchLimit = Number.POSITIVE_INFINITY
   }
 
-  /** The chunk keeps no slices, because it is an old object: see `CachedSlice.forget()`. */
-  private takeSlices(chunk: Chunk): CachedSlice[] {
+  /** The chunk keeps no slices, because it is an old object: see `Slice.forget()`. */
+  private takeSlices(chunk: Chunk): Slice[] {
     const { service, partition } = this
     const { slices, fetchOffset, fetched } = chunk
     chunk.slices = undefined
     if (slices) return slices
     const minRecords = service.eachMessage ? sliceSize : Number.POSITIVE_INFINITY
-    return service
-      .slice(partition.topic, fetchOffset, { ...fetched, records: rejuvenated(fetched.records) }, minRecords)
-      .map(slice => new CachedSlice(slice))
+    return service.slice(
+      partition.topic,
+      fetchOffset,
+      { ...fetched, records: rejuvenated(fetched.records) },
+      minRecords,
+    )
   }
 }

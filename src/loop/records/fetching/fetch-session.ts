@@ -1,5 +1,5 @@
 import { byTopic, nameOf } from '../../../cluster/by-topic'
-import { type FetchedPartition, type FetchRequest, type FetchResponse, noRecords } from '../../../cluster/requests'
+import { type FetchedPartition, type FetchRequest, type FetchResponse, withoutRecords } from '../../../cluster/requests'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
 
@@ -19,9 +19,8 @@ export interface Asked {
   /** Without the epoch, a former leader would go on serving this consumer, even if it no longer gets new records. */
   readonly currentLeaderEpoch: number
   readonly maxBytes: number
-  /** As the broker last reported them; negative if it has not. */
-  highWatermark: bigint
-  lastStableOffset: bigint
+  /** The result while the broker has no news: no records, and the ends of the log as it last reported them. */
+  readonly noNews: FetchedPartition
   /** The number of the last request whose response has named the partition. */
   answeredIn: number
 }
@@ -109,7 +108,6 @@ export class FetchSession {
 
   private ask(state: PartitionState, maxBytes: number): Asked {
     const { name, topic, partition, index, buffer } = state
-    const before = this.asked.get(name)
     const asked = {
       name,
       topic,
@@ -118,8 +116,7 @@ export class FetchSession {
       fetchOffset: buffer.fetchOffset,
       currentLeaderEpoch: this.leaderEpochOf(state),
       maxBytes,
-      highWatermark: before?.highWatermark ?? -1n,
-      lastStableOffset: before?.lastStableOffset ?? -1n,
+      noNews: this.asked.get(name)?.noNews ?? withoutRecords(partition.id),
       answeredIn: 0,
     }
     this.asked.set(name, asked)
@@ -151,15 +148,15 @@ export class FetchSession {
         const asked = this.asked.get(nameOf(topic, result.partition))
         if (!asked || asked.answeredIn === this.requests) continue
         asked.answeredIn = this.requests
-        asked.highWatermark = result.error ? -1n : result.highWatermark
-        asked.lastStableOffset = result.error ? -1n : result.lastStableOffset
+        asked.noNews.highWatermark = result.error ? -1n : result.highWatermark
+        asked.noNews.lastStableOffset = result.error ? -1n : result.lastStableOffset
         answers.push({ asked, result })
       }
     // An empty response can also be how the broker enforces a quota.
     const silenceIsNoNews = !wasFull && !(clientSideThrottleTime > 0 && answers.length === 0)
     for (const asked of silenceIsNoNews ? this.due : this.all)
       if (asked.answeredIn !== this.requests)
-        answers.push({ asked, result: silenceIsNoNews ? noNewsOf(asked) : undefined })
+        answers.push({ asked, result: silenceIsNoNews ? asked.noNews : undefined })
     return answers
   }
 
@@ -171,12 +168,3 @@ export class FetchSession {
     if (this.isWanted) this.epoch = opening
   }
 }
-
-const noNewsOf = ({ partition, highWatermark, lastStableOffset }: Asked): FetchedPartition => ({
-  partition,
-  highWatermark,
-  lastStableOffset,
-  abortedTransactions: [],
-  preferredReadReplica: -1,
-  ...noRecords,
-})

@@ -1,27 +1,6 @@
-import type { Batch } from '../../../kafkajs/batch'
-import type { Decoded, Slice } from '../../decoding/slices'
+import type { Batch } from '../../../kafkajs/internals'
+import type { Slice } from '../../decoding/slices'
 import type { BatchSummary } from '../service'
-
-/** A slice that is decoded at most once. */
-export class CachedSlice {
-  private decoded: Promise<Decoded> | undefined
-
-  constructor(private readonly slice: Slice) {}
-
-  get size(): number | null {
-    return this.slice.size
-  }
-
-  decode(): Promise<Decoded> {
-    this.decoded ??= this.slice.decode()
-    return this.decoded
-  }
-
-  /** The garbage collector finds out late that an old object is dead, and until then preserves all that it refers to. */
-  forget(): void {
-    this.decoded = undefined
-  }
-}
 
 /**
  * A batch that has been taken from the buffer, and whose records are not all handled yet. Its slices are decoded as the
@@ -38,7 +17,7 @@ export class OpenBatch {
 
   private constructor(
     /** The slices after the current one. */
-    private readonly slices: CachedSlice[],
+    private readonly slices: Slice[],
     /** The size and offsets of the part of the batch that is not handled yet. */
     public rest: BatchSummary,
     /** Where the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
@@ -49,7 +28,7 @@ export class OpenBatch {
 
   /** Decodes the slices that the batch's summary depends on: those at both ends, and those of an unknown size. */
   static async of(
-    slices: CachedSlice[],
+    slices: Slice[],
     startOffset: bigint,
     { partition, nextOffset, highWatermark }: Pick<BatchSummary, 'partition' | 'nextOffset' | 'highWatermark'>,
   ): Promise<OpenBatch> {

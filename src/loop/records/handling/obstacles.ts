@@ -52,7 +52,7 @@ export class Obstacles {
     if (turn && !isFailing) return { reason: 'its handler makes no progress', progress: turn.progressAt }
     if (this.run.service.isPaused(state.partition)) return null
     const reason = state.partition.wasActivated ? 'its handler fails' : 'its onPartitionsAssigned fails'
-    const error = this.retries.errorOf(state)
+    const error = this.retries.failureOf(state)?.error
     // A request's fatal error is retried like the handler's.
     const isOfRequest = error !== null && error === state.backoff.error
     const why = isFailing && !isOfRequest ? { reason, error } : this.whyNotRead(state)
@@ -65,7 +65,7 @@ export class Obstacles {
     if (!state?.buffer.mayHaveRecords || this.run.service.isPaused(partition)) return null
     return {
       position: positionOf(state),
-      failedAt: this.isFailing(state) ? this.retries.failedAt(state) : null,
+      failedAt: this.isFailing(state) ? this.retries.failureOf(state)!.failedAt : null,
       workedAt: this.workedAt(state),
     }
   }
@@ -73,14 +73,13 @@ export class Obstacles {
   /** The last error of the partition's handler, and its time by `now()`. Null if the handler has succeeded since. */
   failureOf({ name, wasActivated }: Partition): { readonly at: number; readonly error: unknown } | null {
     const state = this.run.partitions.get(name)
-    if (!state || !wasActivated) return null
-    const at = this.retries.failedAt(state)
-    return at === null ? null : { at, error: this.retries.errorOf(state) }
+    const failure = state && wasActivated && this.retries.failureOf(state)
+    return failure ? { at: failure.failedAt, error: failure.error } : null
   }
 
   /** Whether errors hold the partition up. A single error of the handler is common, and does not count. */
   private isFailing(state: PartitionState): boolean {
-    return state.partition.wasActivated ? this.retries.hasFailedTwice(state) : this.retries.failedAt(state) !== null
+    return state.partition.wasActivated ? this.retries.hasFailedTwice(state) : Boolean(this.retries.failureOf(state))
   }
 
   private workedAt(state: PartitionState): number | null {
@@ -88,7 +87,7 @@ export class Obstacles {
     // Once the partition has a worker, the progress of other handlers no longer helps it.
     if (turn) return Math.min(turn.progressAt, this.lastWorkAt)
     const reason = this.whyNotRead(state)?.reason ?? waitsForWorker
-    return reason === waitsForWorker && !this.retries.isBackingOff(state) ? this.lastWorkAt : null
+    return reason === waitsForWorker && !this.retries.failureOf(state)?.isBackingOff ? this.lastWorkAt : null
   }
 
   private get whyNoRecordStarts(): string {

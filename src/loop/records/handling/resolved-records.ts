@@ -1,4 +1,4 @@
-import type { Batch } from '../../../kafkajs/batch'
+import type { Batch } from '../../../kafkajs/internals'
 
 /**
  * Follows the `resolveOffset()` calls of one `eachBatch`. A handler that goes forward has finished all records before

@@ -1,5 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
+import { Slice } from '../../decoding/slices'
 import { after, pass } from '../../group/testing/fake-timers'
 import { Rewinds } from '../positions/rewinds'
 import { fakeRun, needLookup, type Options, records, slicesOf } from '../testing/fake-run'
@@ -135,20 +136,20 @@ test.each([
 })
 
 test('records that cannot be decoded are fetched again after a back-off', async () => {
-  const { a, update, retries } = start({ slice: () => [{ size: 1, decode: () => Promise.reject(error) }] })
+  const { a, update, retries } = start({ slice: () => [new Slice(1, () => Promise.reject(error))] })
   update(a)
   await pass()
-  expect([retries.errorOf(a), a.buffer.isEmpty, a.buffer.fetchOffset]).toEqual([error, true, 0n])
+  expect([retries.failureOf(a)?.error, a.buffer.isEmpty, a.buffer.fetchOffset]).toEqual([error, true, 0n])
 })
 
 /** Each partition has five slices of two records. `decoded` lists the slices that have been decoded. */
 function inSlices(eachMessage: (offset: string) => unknown, damaged = -1) {
   const decoded: number[] = []
   const slice = () =>
-    slicesOf(0n, 10, 2).map(({ size, decode }, i) => ({
-      size,
-      decode: () => (decoded.push(i) && i === damaged ? Promise.reject(error) : decode()),
-    }))
+    slicesOf(0n, 10, 2).map(
+      (each, i) =>
+        new Slice(each.size, () => (decoded.push(i) && i === damaged ? Promise.reject(error) : each.decode())),
+    )
   const setting = start({ slice, eachMessage: payload => eachMessage((payload as EachMessagePayload).message.offset) })
   setting.a.cursor.sought(0n)
   setting.a.cursor.recordsFetched(records(0, 10))
@@ -175,7 +176,7 @@ test('a damaged slice ends its batch: the records before it are committed, and t
     await pass()
   }
   expect([offsets.join(''), sentCommits(), a.buffer.fetchOffset]).toEqual(['0123', ['0@4'], 4n])
-  expect([retries.errorOf(a), events.handlerFailed.mock.calls]).toEqual([error, []])
+  expect([retries.failureOf(a)?.error, events.handlerFailed.mock.calls]).toEqual([error, []])
 })
 
 test('a handler that rejects with nothing is reported with a TypeError, unless its partition is gone', async () => {

@@ -104,7 +104,7 @@ export class Workers {
       const until = state.buffer.hasBacklog && !commits.isDueAfterRecount() ? 'sent' : 'accepted'
       this.autoCommit()
       state.awaitsCommit = true
-      commits.waitBriefly(state, until, () => {
+      commits.queue.waits.add(state, until, () => {
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake(state)
       })

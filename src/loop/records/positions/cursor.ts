@@ -203,7 +203,7 @@ export class Cursor {
    * Records whether the broker has further records (a backlog). With a backlog, a Fetch does not wait for `minBytes`.
    */
   backlogSeen(hasBacklog: boolean): void {
-    this.records.hasBacklog = hasBacklog
+    this.records.backlogSeen(hasBacklog)
   }
 
   /** Discards the buffer because other partitions need the memory. The records are fetched again later. */

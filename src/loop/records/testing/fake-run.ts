@@ -1,10 +1,10 @@
 import { jest } from '@jest/globals'
 import { AddedPartitions } from '../../../cluster/added-partitions'
 import type { ByTopic, FetchedPartition, FetchSettings } from '../../../cluster/requests'
-import type { Batch } from '../../../kafkajs/batch'
+import type { Batch } from '../../../kafkajs/internals'
 import { unguarded } from '../../../support/background'
 import { Condition } from '../../../support/timing'
-import type { Decoded, Slice } from '../../decoding/slices'
+import { Slice } from '../../decoding/slices'
 import { AssignedCalls } from '../../group/assigned-calls'
 import { Partition } from '../../group/partitions'
 import { pass, useFakeTimers } from '../../group/testing/fake-timers'
@@ -36,17 +36,15 @@ export const records = (from: number, to: number, rest: Partial<FetchedPartition
 })
 
 const batchOf = (messages: Batch['messages']): Batch => ({
-  highWatermark: '',
+  rawMessages: messages,
+  messagesWithinOffset: messages,
   messages,
-  firstOffset: () => messages[0]?.offset ?? null,
-  lastOffset: () => messages.at(-1)!.offset,
 })
 
 export function slicesOf(from: bigint, count: number, minRecords: number): Slice[] {
   const messages = Array.from({ length: Math.min(count, minRecords) }, (_, i) => ({ offset: `${from + BigInt(i)}` }))
-  const decode = async () => ({ rawMessages: messages, messagesWithinOffset: messages, messages })
   const rest = count > minRecords ? slicesOf(from + BigInt(minRecords), count - minRecords, minRecords) : []
-  return [{ size: messages.length, decode }, ...rest]
+  return [new Slice(messages.length, async () => batchOf(messages)), ...rest]
 }
 
 type Body = {
@@ -130,7 +128,7 @@ function fakeService({ maxWaitTime = 5000, minBytes = 1, maxBytes = 1000, isolat
     retry: (attempt: Attempt) => retrier((_: unknown, retryCount: number) => attempt(retryCount)),
     slice: (_: string, from: bigint, { records }: FetchedPartition, minRecords: number) =>
       slicesOf(from, Math.floor(records.length / 10), minRecords),
-    batchOf: (_: unknown, _from: bigint, _end: bigint, slices: readonly Decoded[]) =>
+    batchOf: (_: unknown, _from: bigint, _end: bigint, slices: readonly Batch[]) =>
       batchOf(slices.flatMap(({ messages }) => messages)),
     rebalanceError: () => kafkaError(27),
     ...rest,
