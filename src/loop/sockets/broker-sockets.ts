@@ -42,7 +42,7 @@ export class BrokerSockets {
     private readonly client: Client,
     readonly address: Address | null,
   ) {
-    this.unanswered = new Unanswered(apiKey => this.isUnderWay(apiKey), client.inBackground)
+    this.unanswered = new Unanswered(this.isUnderWay.bind(this), client.inBackground)
   }
 
   get open(): Socket[] {
@@ -55,7 +55,9 @@ export class BrokerSockets {
     return this.senders.size + this.sockets.size === 0 && !hasFailedLately && this.unanswered.isEmpty
   }
 
-  private isUnderWay(apiKey: number): boolean {
+  /** A connection is closed when another broker has taken its work over. */
+  private isUnderWay(apiKey: number, sender: Sender): boolean {
+    if (!this.senders.has(sender)) return false
     const awaitsSocket = this.failures && this.open.length === 0 && now() - this.failures.at < betweenAttemptsMs
     return awaitsSocket || [...this.sockets].some(socket => socket.mayCarry(apiKey))
   }

@@ -2,6 +2,7 @@ import { maxBackoffMs } from '../../cluster/failures'
 import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
 import { now } from '../../support/timing'
+import type { Sender } from './exchange'
 
 /** The longest pause between two attempts that belong together: a back-off, with its jitter. */
 export const betweenAttemptsMs = 2 * maxBackoffMs
@@ -10,7 +11,8 @@ interface GivenUp {
   /** When the first attempt would have timed out, by `now()`. */
   readonly timesOutAt: number
   readonly emitTimeout: () => void
-  lastGivenUpAt: number
+  readonly lastGivenUpAt: number
+  readonly lastSender: Sender
 }
 
 /**
@@ -22,9 +24,9 @@ export class Unanswered {
   private readonly byApiKey = new Map<number, GivenUp>()
   private readonly alarm = new Alarm(time => this.inBackground(() => this.check(time)))
 
-  /** @param isUnderWay whether a request of that API is in flight, or may be waiting for a socket */
+  /** @param isUnderWay whether that sender's request of that API may be repeated, or be waiting for a socket */
   constructor(
-    private readonly isUnderWay: (apiKey: number) => boolean,
+    private readonly isUnderWay: (apiKey: number, sender: Sender) => boolean,
     private readonly inBackground: InBackground,
   ) {}
 
@@ -32,9 +34,15 @@ export class Unanswered {
     return this.byApiKey.size === 0
   }
 
-  givenUp(apiKey: number, timesOutAt: number, emitTimeout: () => void): void {
+  givenUp(apiKey: number, lastSender: Sender, timesOutAt: number, emitTimeout: () => void): void {
     if (!Number.isFinite(timesOutAt)) return
-    this.byApiKey.set(apiKey, { timesOutAt, emitTimeout, ...this.byApiKey.get(apiKey), lastGivenUpAt: now() })
+    this.byApiKey.set(apiKey, {
+      timesOutAt,
+      emitTimeout,
+      ...this.byApiKey.get(apiKey),
+      lastGivenUpAt: now(),
+      lastSender,
+    })
     this.alarm.ringBy(timesOutAt)
   }
 
@@ -49,11 +57,11 @@ export class Unanswered {
   }
 
   private check(time: number): void {
-    for (const [apiKey, { timesOutAt, emitTimeout, lastGivenUpAt }] of this.byApiKey) {
+    for (const [apiKey, { timesOutAt, emitTimeout, lastGivenUpAt, lastSender }] of this.byApiKey) {
       if (time < timesOutAt) this.alarm.ringBy(timesOutAt)
       else {
         this.byApiKey.delete(apiKey)
-        if (time - lastGivenUpAt < betweenAttemptsMs || this.isUnderWay(apiKey)) emitTimeout()
+        if (time - lastGivenUpAt < betweenAttemptsMs || this.isUnderWay(apiKey, lastSender)) emitTimeout()
       }
     }
   }

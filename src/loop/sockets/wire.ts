@@ -19,6 +19,8 @@ const sizeBytes = 4
 /** Each request is written at once and then copied, so all share one writer. */
 const writer = new Writer()
 
+/** Another broker may have answered a Metadata or FindCoordinator meanwhile, for which ApiVersions opens a socket. */
+const mayGoElsewhere = ({ call }: Exchange) => [3, 10, 18].includes(call.api.apiKey)
 const labelOf = ({ apiName, apiKey, apiVersion }: Api) => `${apiName}(key: ${apiKey}, version: ${apiVersion})`
 export const closed = (): Error => connectionClosed('The connection was closed')
 
@@ -258,9 +260,9 @@ export class Wire {
 
   /** A repeated JoinGroup or SyncGroup never times out, because a lost one looks the same as a long round. */
   private giveUp(requests: readonly Exchange[]): void {
-    for (const request of requests.filter(each => each.isAwaited && !waitsForOthers(each))) {
+    for (const request of requests.filter(each => each.isAwaited && !waitsForOthers(each) && !mayGoElsewhere(each))) {
       const emit = () => this.emit('network.request_timeout', this.payloadOf(request))
-      this.unanswered.givenUp(request.call.api.apiKey, this.watch.timesOutAt(request), emit)
+      this.unanswered.givenUp(request.call.api.apiKey, request.sender, this.watch.timesOutAt(request), emit)
     }
   }
 

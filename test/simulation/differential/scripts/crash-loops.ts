@@ -46,7 +46,7 @@ const diesAtFirstRecord = ({ partitions = 6, describesGroups = true, issuesIds =
     const { start } = supervisor(sim)
     let isBroken = true
     const supervise = async () => {
-      while (isBroken) {
+      while (true) {
         const service: Service = start({}, async () => {
           if (!isBroken) return
           sim.kill(service)

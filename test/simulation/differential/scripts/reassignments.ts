@@ -18,14 +18,14 @@ const withJoins: Setup = {
 const startingTogether: Setup = { ...cluster, partitions: 12, initialDelay: 3000 }
 
 const costsAsWithStock =
-  (pods: number, maintenance: Maintenance): Script =>
+  (pods: number, maintenance: Maintenance, spareDuplicates = 10): Script =>
   async testbed => {
     const sim = testbed({ ...withJoins, partitions: 3 * pods, initialDelay: 3000 })
     await Promise.all(range(pods).map(() => sim.start({}, plain)))
     const { rebalances, meanWaitMs } = await costOf(sim, maintenance)
     sim.check('rebalances', rebalances, atMost(1.5, 2))
     sim.check('mean wait', meanWaitMs, atMost(1.5, 200))
-    sim.expect({ unhandled: 0, duplicates: atMost(1.5, 10) })
+    sim.expect({ unhandled: 0, duplicates: atMost(1.5, spareDuplicates) })
   }
 
 const deploy: Maintenance = async sim => {
@@ -34,6 +34,11 @@ const deploy: Maintenance = async sim => {
     await sleep(5000)
     await old.consumer.disconnect()
   }
+}
+
+/** On either side, about every sixth move costs half a second of mean wait. So a single move would compare luck. */
+const moveAtOnceOften: Maintenance = async sim => {
+  for (const _ of range(8)) await Promise.all([moveAtOnce(sim), sleep(15_000)])
 }
 
 const moveInDeploy: Maintenance = sim => Promise.all([deploy(sim), moveOneByOne(sim)])
@@ -288,7 +293,7 @@ const offsetIsOutOfRange: Script = async testbed => {
 const scripts: Scripts = {
   '4 pods rebalance as rarely as with stock while partitions move one by one': costsAsWithStock(4, moveOneByOne),
   '12 pods rebalance as rarely as with stock while partitions move one by one': costsAsWithStock(12, moveOneByOne),
-  '12 pods rebalance as rarely as with stock if all partitions move at once': costsAsWithStock(12, moveAtOnce),
+  '12 pods rebalance as rarely as with stock if all partitions move at once': costsAsWithStock(12, moveAtOnceOften, 20),
   '12 pods rebalance as rarely as with stock in a deploy': costsAsWithStock(12, deploy),
   '12 pods rebalance as rarely as with stock in a deploy while partitions move': costsAsWithStock(12, moveInDeploy),
   '12 pods that have started together rebalance as rarely as with stock if the topic grows': costsAsWithStock(12, grow),

@@ -105,12 +105,14 @@ export default {
     const sim = testbed()
     const pod = await sim.start({}, { client: { sasl }, metadataMaxAge: 70_000 })
     const refused = [pod.status!.credentialsRefused]
-    sim.stream(1000)
+    const end = sim.stream(1000)
     for (const refusal of [errors.saslAuthenticationFailed, 0]) {
       sim.cluster.refusals.authentication = refusal
       await sleep(150_500)
       refused.push(pod.status!.credentialsRefused)
     }
+    end()
+    await sleep(1000)
     sim.check('refused', refused, [false, true, false])
     sim.expect({ unhandled: 0, crashes: 0 })
   }),

@@ -267,8 +267,8 @@ export default {
     const service = await sim.start({}, quick)
     // Each describeGroup() call goes to a random broker, so after 20 calls there are connections to all three brokers.
     for (const _ of range(20)) await service.consumer.describeGroup()
-    // kafkajs emits STOP just before it closes its connections, so this describeGroup() is pending when they close.
-    service.on('STOP', () => outcome(service.consumer.describeGroup()))
+    // kafkajs emits STOP just before it closes its connections, so these calls are pending when they close.
+    service.on('STOP', () => range(10).map(() => outcome(service.consumer.describeGroup())))
     await service.consumer.disconnect()
     await sleep(10_000)
     sim.expect({ openSockets: 0 })
