@@ -6,7 +6,6 @@ import type { Membership } from './membership'
 import { commitTimeoutMs, type Ownership } from './ownership'
 import { groupIsRebalancing, type Recovery } from './recovery'
 import type { Rounds } from './rounds'
-import type { TopicWatch } from './topic-watch'
 import type { Waits } from './waits'
 
 /** The end of `Member.live()`, from the stop until the member has left its group. */
@@ -18,7 +17,6 @@ export class Departure {
     private readonly rounds: Rounds,
     private readonly waits: Waits,
     private readonly recovery: Pick<Recovery, 'recover'>,
-    private readonly topicWatch: Pick<TopicWatch, 'stop'>,
   ) {}
 
   /** Releases all partitions, or loses them if the session has expired, and then leaves the group. */
@@ -28,7 +26,6 @@ export class Departure {
     await this.awaitLateHeartbeat()
     const held = partitions.held.length
     const wasRebalancing = rounds.isUnfinished || partitions.draining.length > 0
-    this.topicWatch.stop()
     membership.enter('leaving')
     partitions.revokeAll()
     if (membership.hasSession) ownership.releaseIdle()

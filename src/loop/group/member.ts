@@ -121,15 +121,8 @@ export class Member {
         recovery.recover(problem)
       }
     }
-    await new Departure(
-      membership,
-      this.group,
-      this.ownership,
-      this.rounds,
-      this.waits,
-      recovery,
-      this.topicWatch,
-    ).leave()
+    this.topicWatch.stop()
+    await new Departure(membership, this.group, this.ownership, this.rounds, this.waits, recovery).leave()
     this.group.assignedCalls.runEnded(membership.options.maxPollIntervalMs)
     await Promise.all([heartbeats, this.deadMembers.deleteStateFile()])
     coordinator.generation = -1

@@ -1,9 +1,9 @@
 import { isUnknownMember } from '../../cluster/failures'
 import { Alarm } from '../../support/alarm'
-import type { InBackground } from '../../support/background'
 import { now, timers, within } from '../../support/timing'
+import type { Group } from '../group/group'
 import type { Membership } from '../group/membership'
-import type { Partition, Partitions } from '../group/partitions'
+import type { Partition } from '../group/partitions'
 import type { Rewinds } from '../records/positions/rewinds'
 import { chooseStartMs, type Starts } from '../records/positions/starts'
 import type { RunState } from '../records/state'
@@ -34,7 +34,7 @@ export class RebalanceEvents {
   private awaitsRound = false
   /** True if no heartbeat was acknowledged for a session timeout. GROUP_JOIN is not emitted until one is. */
   private isCutOff = false
-  private readonly sessionEnd = new Alarm(() => this.inBackground(() => this.checkSession()))
+  private readonly sessionEnd = new Alarm(() => this.group.inBackground(() => this.checkSession()))
   /** True if a round has ended since the last GROUP_JOIN, while the service had paused one of the partitions. */
   private wasPausedInRound = false
   /** What the last GROUP_JOIN event has reported. */
@@ -48,11 +48,10 @@ export class RebalanceEvents {
   constructor(
     private readonly events: Events,
     private readonly membership: Membership,
-    private readonly partitions: Pick<Partitions, 'held'>,
+    private readonly group: Pick<Group, 'partitions' | 'inBackground'>,
     private readonly records: RunState,
     private readonly rewinds: Rewinds,
     private readonly starts: Pick<Starts, 'listed'>,
-    private readonly inBackground: InBackground,
   ) {}
 
   /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
@@ -128,7 +127,7 @@ export class RebalanceEvents {
   }
 
   private update(): void {
-    if (this.isDue && !this.emitting) this.inBackground(() => (this.emitting = this.emitWhileDue()))
+    if (this.isDue && !this.emitting) this.group.inBackground(() => (this.emitting = this.emitWhileDue()))
   }
 
   private async emitWhileDue(): Promise<void> {
@@ -192,6 +191,6 @@ export class RebalanceEvents {
 
   /** The assigned partitions, and the revoked ones whose handler still runs. */
   private get inUse(): Partition[] {
-    return this.partitions.held.filter(each => each.phase !== 'draining' || this.records.turns.has(each.name))
+    return this.group.partitions.held.filter(each => each.phase !== 'draining' || this.records.turns.has(each.name))
   }
 }

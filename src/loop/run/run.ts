@@ -54,15 +54,8 @@ export class Run {
     this.membership = new Membership(group, settings.group, options)
     this.loop = new ConsumeLoop(serviceOf(runner, settings, modules, this.events), this.membership, group, this.failed)
     this.records = this.loop.run
-    this.rebalanceEvents = new RebalanceEvents(
-      this.events,
-      this.membership,
-      group.partitions,
-      this.records,
-      this.loop.rewinds,
-      this.loop.starts,
-      group.inBackground,
-    )
+    const { rewinds, starts } = this.loop
+    this.rebalanceEvents = new RebalanceEvents(this.events, this.membership, group, this.records, rewinds, starts)
     this.member = new Member(this.membership, group, this.loop, {
       joining: reason => this.rebalanceEvents.joining(reason),
       joined: (round, assignedTopics) => this.joined(round, assignedTopics),
@@ -182,7 +175,7 @@ export class Run {
   private heartbeat(): void {
     // The consume loop stops calling handlers while no broker responds (`Membership.mayConsume`). This heartbeat shows
     // that a broker responds again, so wake the loop.
-    this.records.wake()
+    this.records.wakeFetchers()
     this.rebalanceEvents.checkSession()
     const elapsed = now() - this.heartbeatEventAt
     if (!this.records.isRunning || elapsed < this.settings.heartbeatInterval || this.loop.hangs.hangsFor(elapsed))

@@ -11,9 +11,9 @@ import { BrokerFetcher } from './broker-fetcher'
  * - After each update, the credit starts at `free`. So a member with few partitions updates after every change.
  * - Each change of a partition, such as a handled batch, adds `perChange`.
  * - Each `bytesPerPartition` bytes of the partition's current batch add one more, because decoding that many bytes
- *   takes about ten times as long as looking at one partition.
+ *   takes dozens of times as long as looking at one partition.
  */
-const credit = { free: 16, perChange: 2, bytesPerPartition: 1000 }
+const credit = { free: 16, perChange: 2, bytesPerPartition: 4000 }
 
 /** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
 export class Fetcher {
