@@ -72,6 +72,10 @@ export class TopicWatch {
   private async check(topics: readonly string[], planned: Baseline | undefined) {
     const current = await this.group.topics.read(topics).catch(() => undefined)
     if (!current) return undefined
+    // Until the cache shows that a topic was recreated, commits would vouch for the partitions of the old one.
+    const { cluster } = this.group
+    if ([...current.found].some(([topic, { length }]) => length < cluster.partitions(topic).length))
+      void cluster.refresh()
     // A follower stores no racks, because only the leader knows whether the plan depends on them.
     if (!planned) return { baseline: baselineOf(topics, current), reason: undefined }
     return { baseline: planned, reason: firstChange(planned, current) }

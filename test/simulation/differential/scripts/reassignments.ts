@@ -166,7 +166,8 @@ const leadersChangeBeforeFirstCommit =
 
 /** The metadata stay stale for longer than the session. kafkajs sends its requests without a pause then. */
 const metadataStayStale: Script = async testbed => {
-  const sim = testbed({ ...cluster, latency: 2 })
+  // The leader takes the partition over at the end, and then joins from within its fetches.
+  const sim = testbed({ ...withJoins, latency: 2 })
   const maxWaitTimeInMs = 500
   const { follower, rebalances, expectAllHandled } = await startPair(sim, { ...plain, maxWaitTimeInMs })
   await expectAllHandled()
