@@ -14,6 +14,8 @@ async function consume(sim: Testbed, options: ServiceOptions, run: RunOptions = 
   await sleep(1000)
   sim.send()
   await sim.until(() => sim.committed[0] === 5, 3000)
+  // Otherwise the stop would race with the next Fetch.
+  await sleep(100)
   sim.check('error', error, asStock)
   sim.expect({ crashes: atMost(1) })
   sim.check('stalls', Number(!error && sim.crashes === 0 && sim.handled.length === 0), atMost(1))
