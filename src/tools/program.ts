@@ -33,7 +33,7 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
     return 0
   } catch (error) {
     // EPIPE means the reader of stdout has stopped, as `head` does in `inspect … | head`. That is not a failure.
-    if (codeOf((error as Error).cause) === 'EPIPE') return 0
+    if (Object((error as Error).cause).code === 'EPIPE') return 0
     if (error instanceof CommandError || error instanceof StickyAssignorError) {
       io.stderr.write(`${name}: ${printable(error.message)}\n`)
       return error instanceof InputError || error instanceof StickyAssignorError ? 2 : 1
@@ -51,5 +51,3 @@ function whoHas(flag: string): string {
   const names = [...commands].flatMap(([name, { help }]) => (help.includes(`\n  ${flag} `) ? name : []))
   return names.length > 0 ? `; it belongs to ${names.join(', ')}` : ''
 }
-
-const codeOf = (error: unknown): string => String((error as NodeJS.ErrnoException | undefined)?.code)

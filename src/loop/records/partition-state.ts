@@ -49,7 +49,9 @@ export class PartitionState {
    * buffer. The handler will probably do the same next time, so the partition is not prefetched meanwhile.
    */
   resolvesInPart = false
-  /** True from when `eachBatch` has returned without resolving or seeking, for as long as it `resolvesInPart`. */
+  /** Whether the last `eachBatch` has returned without resolving or seeking. */
+  isRepeated = false
+  /** True from when the partition `isRepeated`, for as long as its handler `resolvesInPart`. */
   needsWholeBatch = false
   /**
    * The sequence number of the partition's latest `Turn`. `WaitingPartitions` prefers the lowest. A new partition queues

@@ -28,11 +28,8 @@ function decode(bytes: Buffer) {
   const fields = new Fields(bytes)
   const readPartition = () => {
     const [errorCode, partition, epoch, end] = [fields.int16(), fields.int32(), fields.int32(), fields.int64()]
-    return {
-      partition,
-      errorCode,
-      offset: errorCode === errorCodes.NONE && epoch !== unknownEpoch ? String(end) : '-1',
-    }
+    const isKnown = errorCode === errorCodes.NONE && epoch !== unknownEpoch
+    return { partition, errorCode, offset: isKnown ? String(end) : '-1' }
   }
   // The response begins with the throttle time.
   fields.skip(4)

@@ -26,6 +26,8 @@ export class Client {
   latest: Config | undefined
   /** True if a broker has refused the credentials for a new socket, and no socket has opened since. */
   areCredentialsRefused = false
+  /** By API key, when any broker last answered such a request. */
+  readonly answeredAt: number[] = []
 
   /** @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown */
   constructor(

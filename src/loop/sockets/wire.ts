@@ -19,8 +19,6 @@ const sizeBytes = 4
 /** Each request is written at once and then copied, so all share one writer. */
 const writer = new Writer()
 
-/** Another broker may have answered a Metadata or FindCoordinator meanwhile, for which ApiVersions opens a socket. */
-const mayGoElsewhere = ({ call }: Exchange) => [3, 10, 18].includes(call.api.apiKey)
 const labelOf = ({ apiName, apiKey, apiVersion }: Api) => `${apiName}(key: ${apiKey}, version: ${apiVersion})`
 export const closed = (): Error => connectionClosed('The connection was closed')
 
@@ -217,6 +215,7 @@ export class Wire {
     const time = now()
     remove(this.inFlight, request)
     this.watch.answered(request, time)
+    this.client.answeredAt[request.call.api.apiKey] = time
     this.unanswered.ended(request.call.api.apiKey)
     const failed = (error: unknown) => {
       this.config.log('debug', `Response ${labelOf(request.call.api)}`, { error: (error as Error)?.message })
@@ -260,10 +259,16 @@ export class Wire {
 
   /** A repeated JoinGroup or SyncGroup never times out, because a lost one looks the same as a long round. */
   private giveUp(requests: readonly Exchange[]): void {
-    for (const request of requests.filter(each => each.isAwaited && !waitsForOthers(each) && !mayGoElsewhere(each))) {
-      const emit = () => this.emit('network.request_timeout', this.payloadOf(request))
+    for (const request of requests.filter(each => each.isAwaited && !waitsForOthers(each))) {
+      const emit = () =>
+        this.isAnsweredElsewhere(request) || this.emit('network.request_timeout', this.payloadOf(request))
       this.unanswered.givenUp(request.call.api.apiKey, request.sender, this.watch.timesOutAt(request), emit)
     }
+  }
+
+  /** Any broker can answer a Metadata or a FindCoordinator, for which an ApiVersions may only have opened the socket. */
+  private isAnsweredElsewhere({ call: { api }, sentAt }: Exchange): boolean {
+    return api.apiKey === 18 || ([3, 10].includes(api.apiKey) && this.client.answeredAt[api.apiKey]! >= sentAt)
   }
 
   private noteQueueSize(queueSize: number): void {

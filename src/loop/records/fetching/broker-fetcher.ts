@@ -28,17 +28,16 @@ export const startTogetherMs = 1000
 interface FetchConnection {
   readonly connection: Connection
   readonly session: FetchSession
-  /** Whether the session's latest request is in flight. */
-  isBusy: boolean
-  kind?: Fetch<Seen>['kind']
+  /** The kind of the session's latest request, while that is in flight. */
+  busy?: Fetch<Seen>['kind'] | undefined
   /** The most that the latest request can return, unless its first record batch is larger. */
   maxBytes: number
   /** The throttle time of the last response, for which the next request may be held back. */
   throttleMs: number
 }
 
-const isInFlight = ({ isBusy, session }: FetchConnection, state: PartitionState) =>
-  isBusy && session.isAtOffsetOf(state)
+const isInFlight = ({ busy, session }: FetchConnection, state: PartitionState) =>
+  busy !== undefined && session.isAtOffsetOf(state)
 
 const none: ReadonlySet<PartitionState> = new Set()
 
@@ -65,7 +64,7 @@ export class BrokerFetcher {
   /** Rings when a Fetch is due. That happens at any traffic, so it must not cause a pass over all partitions. */
   private readonly alarm = new Alarm(() => this.wake())
   private members = none
-  private active: PartitionState[] = []
+  active: PartitionState[] = []
   private readonly quiet = new Set<PartitionState>()
   /** Whether a Fetch has ended, or the alarm has rung, since the last `update()`. */
   hasNews = false
@@ -84,7 +83,6 @@ export class BrokerFetcher {
     const connect = (hasSession: boolean): FetchConnection => ({
       connection: run.cluster.connect(address),
       session: new FetchSession(run, hasSession),
-      isBusy: false,
       maxBytes: 0,
       throttleMs: 0,
     })
@@ -99,7 +97,7 @@ export class BrokerFetcher {
    * one. The request cannot follow a long poll on its connection, because it would have to wait for that.
    */
   async stop(): Promise<void> {
-    const { connection } = this.main.isBusy ? this.second : this.main
+    const { connection } = this.main.busy ? this.second : this.main
     const session = !this.pace.hasFailed && this.main.session.closing
     if (!session) return this.close()
     const request = { ...this.run.service.fetch, maxWaitTime: 0, topics: [], session }
@@ -122,10 +120,6 @@ export class BrokerFetcher {
     this.events.ended()
   }
 
-  get activeCount(): number {
-    return this.active.length
-  }
-
   /** Makes a partition active. Returns false if it is not one of this broker's. */
   noteChange(state: PartitionState): boolean {
     if (this.quiet.delete(state)) this.active.push(state)
@@ -135,7 +129,7 @@ export class BrokerFetcher {
   /** Sends the Fetch that is due, if any. @param states this broker's partitions, if they may have changed */
   update(states?: readonly PartitionState[]): void {
     const { main, quiet, events } = this
-    if (!states && !this.hasNews && this.active.length === 0 && (main.isBusy || quiet.size === 0)) return
+    if (!states && !this.hasNews && this.active.length === 0 && (main.busy || quiet.size === 0)) return
     this.hasNews = false
     if (states) {
       this.members = new Set(states)
@@ -148,8 +142,8 @@ export class BrokerFetcher {
       else active.push(state)
     }
     this.active = active
-    if ((active.length > 0 || !main.isBusy) && this.canSendOrWake()) this.decide()
-    events.update(active, quiet.size > 0, main.isBusy)
+    if ((active.length > 0 || !main.busy) && this.canSendOrWake()) this.decide()
+    events.update(active, quiet.size > 0, Boolean(main.busy))
   }
 
   private isQuietOrWake(state: PartitionState): boolean {
@@ -160,13 +154,13 @@ export class BrokerFetcher {
 
   /** Whether any partition `isStarvedOrWake()`. */
   hasStarvedOrWake(): boolean {
-    if (this.quiet.size > 0 && !this.main.isBusy && this.canSendOrWake()) return true
+    if (this.quiet.size > 0 && !this.main.busy && this.canSendOrWake()) return true
     return this.active.some(state => this.isStarvedOrWake(state))
   }
 
   private canSendOrWake(): boolean {
     const { main, second } = this
-    return !(main.isBusy && (second.isBusy || main.kind === 'rationed')) && this.run.isDueOrWake(this.pace.resumesAt)
+    return !(main.busy && (second.busy || main.busy === 'rationed')) && this.run.isDueOrWake(this.pace.resumesAt)
   }
 
   /** Whether the partition's buffer is empty and no Fetch is in flight for it, although a Fetch could be sent now. */
@@ -179,7 +173,11 @@ export class BrokerFetcher {
 
   private decide(): void {
     const { run, main, second, active, respondedAt, recordBatchBytes, leftOutAt, pace } = this
-    const busy = main.isBusy ? main : second.isBusy ? second : null
+    const busy = main.busy ? main : second.busy ? second : null
+    // Backlogs would take the room that a limited partition leaves, and keep it.
+    const takesRoom = (state: PartitionState) =>
+      state.buffer.hasBacklog && !state.buffer.fetchLimit && this.mayReadOrWake(state)
+    if (active.some(takesRoom)) for (const { buffer } of active) buffer.liftLimit()
     const partitions = active.map(state => this.look(state, busy))
     const backlogs = active.filter(state => state.buffer.hasBacklog && busy?.session.includes(state)).length
     const { next, needsRoom, leavesOut } = nextFetch({
@@ -203,8 +201,8 @@ export class BrokerFetcher {
   }
 
   private look(state: PartitionState, busy: FetchConnection | null): Seen {
-    const { buffer, needsWholeBatch } = state
-    const resolvesInPart = state.resolvesInPart || Number.isFinite(buffer.fetchLimit)
+    const { buffer, needsWholeBatch, isRepeated } = state
+    const resolvesInPart = state.resolvesInPart || buffer.fetchLimit !== null
     const isAsked = busy !== null && isInFlight(busy, state)
     // A retry, or a partition that was passed over, until a Fetch is under way for it. That may find no records.
     const isUrgent =
@@ -213,7 +211,7 @@ export class BrokerFetcher {
       (this.retries.rankOf(state) === 'first' ||
         (buffer.keepsUp && this.run.isDueOrWake(buffer.backlogSince + passedOverMs)))
     const standing = this.standingOrWake(state)
-    return { state, buffer, resolvesInPart, needsWholeBatch, standing, isInFlight: isAsked, isUrgent }
+    return { state, buffer, resolvesInPart, needsWholeBatch, isRepeated, standing, isInFlight: isAsked, isUrgent }
   }
 
   private standingOrWake(state: PartitionState): Candidate['standing'] {
@@ -229,7 +227,7 @@ export class BrokerFetcher {
    * fetched first, a job that leaves after a few records would never reach the others.
    */
   private awaitsOtherStartsOrWake(partitions: readonly Seen[]): boolean {
-    if (this.respondedAt > 0 || this.main.isBusy || !partitions.some(each => each.standing === 'wanted')) return false
+    if (this.respondedAt > 0 || this.main.busy || !partitions.some(each => each.standing === 'wanted')) return false
     const { run } = this
     const isAwaited = (state: PartitionState) =>
       state.cursor.lookup === 'earliest' && state.lookupDueAt === 0 && run.isWantedOrWake(state)
@@ -267,10 +265,9 @@ export class BrokerFetcher {
     const dueMs = fetchOverdueMs + (pace.hasFailed ? 0 : waitMs + via.throttleMs)
     if (role === 'main') this.leftOutAt = null
     if (kind === 'long') pace.shortWaitMs = shortWait.minMs
-    via.kind = kind
-    const watched = overdue.begin(dueMs, fetchOverdueMs, () => run.cluster.refresh([...via.session.all]))
-    via.isBusy = true
-    via.maxBytes = Math.min(maxBytes, via.session.size * run.service.maxBytesPerPartition)
+    const watched = overdue.begin(dueMs, fetchOverdueMs, () => run.cluster.refresh([...via.session.asked.values()]))
+    via.busy = kind
+    via.maxBytes = Math.min(maxBytes, via.session.asked.size * run.service.maxBytesPerPartition)
     try {
       // `mayWait` is false on a shared socket, which a long poll would block. `FetchPace` then spaces the requests out.
       const response = await via.connection.send((broker, mayWait) => {
@@ -283,7 +280,7 @@ export class BrokerFetcher {
       if (!this.isClosed) this.failed(via.session, error)
     }
     overdue.end(watched)
-    via.isBusy = false
+    via.busy = undefined
     this.respondedAt = now()
     if (via === this.main) this.events.ended()
     this.wake()
@@ -310,7 +307,7 @@ export class BrokerFetcher {
 
   private failed(session: FetchSession, error: unknown): void {
     session.restart()
-    for (const asked of session.all) {
+    for (const asked of session.asked.values()) {
       const state = this.results.stateOf(asked)
       if (!state) continue
       this.results.failed(state, error)

@@ -12,6 +12,7 @@ export interface Candidate {
   /** Whether its handler will probably leave some of the records, so that fetching ahead would be in vain. */
   readonly resolvesInPart: boolean
   readonly needsWholeBatch: boolean
+  readonly isRepeated: boolean
   /** A `wanted` one is fetched if there is room, and a `starting` one will be once its offset has been looked up. */
   readonly standing: 'wanted' | 'starting' | 'starting at earliest' | 'held'
   /** Whether the Fetch that is under way asks for its next records. */

@@ -41,7 +41,7 @@ export class FetchBuffer {
   /** The mean size of the latest records. */
   recordBytes = 0
   /** The most that a Fetch asks for, until its records are handled or the broker has passed the partition over. */
-  fetchLimit = Number.POSITIVE_INFINITY
+  fetchLimit: number | null = null
   private readonly waiting: Chunk[] = []
   /** Where the Fetch responses in `open` begin, and when they came. */
   private arrivals: Pick<Chunk, 'fetchOffset' | 'fetchedAt'>[] = []
@@ -57,7 +57,11 @@ export class FetchBuffer {
     if (hasBacklog && !this.hasBacklog) this.backlogSince = now()
     this.hasBacklog = hasBacklog
     this.keepsUp ||= !hasBacklog
-    if (this.isEmpty) this.fetchLimit = Number.POSITIVE_INFINITY
+    if (this.isEmpty) this.liftLimit()
+  }
+
+  liftLimit(): void {
+    this.fetchLimit = null
   }
 
   get bytes(): number {
@@ -147,7 +151,7 @@ export class FetchBuffer {
   closeBatch(): void {
     this.open = null
     this.openBytes = 0
-    this.fetchLimit = Number.POSITIVE_INFINITY
+    this.liftLimit()
   }
 
   /** The chunk keeps no slices, because it is an old object: see `Slice.forget()`. */

@@ -37,7 +37,7 @@ export interface Answer {
  * session, or has dropped it, the next request lists all partitions.
  */
 export class FetchSession {
-  private readonly asked = new Map<string, Asked>()
+  readonly asked = new Map<string, Asked>()
   /** The partitions of the latest request that need an answer even if they have no news. */
   private due: readonly Asked[] = []
   private id = 0
@@ -52,17 +52,9 @@ export class FetchSession {
     this.epoch = isWanted ? opening : sessionless
   }
 
-  get all(): Iterable<Asked> {
-    return this.asked.values()
-  }
-
   /** The session of a request that ends this one; null if the broker keeps none. */
   get closing(): FetchRequest['session'] | null {
     return this.id ? { id: this.id, epoch: sessionless, forgotten: [] } : null
-  }
-
-  get size(): number {
-    return this.asked.size
   }
 
   includes({ name, index }: PartitionState): boolean {
@@ -95,7 +87,10 @@ export class FetchSession {
     this.requests++
     this.due = due.map(state => {
       const { mayHaveBacklog, fetchLimit } = state.buffer
-      const maxBytes = Math.min(fetchLimit, mayHaveBacklog ? batchBytes : this.run.service.maxBytesPerPartition)
+      const maxBytes = Math.min(
+        fetchLimit ?? Infinity,
+        mayHaveBacklog ? batchBytes : this.run.service.maxBytesPerPartition,
+      )
       if (!this.isUpToDate(state) || asked.get(state.name)!.maxBytes !== maxBytes)
         changed.push(this.ask(state, maxBytes))
       return asked.get(state.name)!
@@ -154,7 +149,7 @@ export class FetchSession {
       }
     // An empty response can also be how the broker enforces a quota.
     const silenceIsNoNews = !wasFull && !(clientSideThrottleTime > 0 && answers.length === 0)
-    for (const asked of silenceIsNoNews ? this.due : this.all)
+    for (const asked of silenceIsNoNews ? this.due : this.asked.values())
       if (asked.answeredIn !== this.requests)
         answers.push({ asked, result: silenceIsNoNews ? asked.noNews : undefined })
     return answers

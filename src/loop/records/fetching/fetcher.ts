@@ -37,7 +37,7 @@ export class Fetcher {
     let active = 0
     for (const fetcher of this.brokers.values()) {
       if (fetcher.hasNews) return true
-      active += fetcher.activeCount
+      active += fetcher.active.length
     }
     return this.hasMovedPartition || this.credit >= active || (this.hasStarvedPartition && this.run.idleWorkers > 0)
   }

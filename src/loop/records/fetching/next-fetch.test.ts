@@ -17,7 +17,7 @@ const { minMs } = shortWait
 const idle = { idleWorkers: 1 }
 const beside = { ...idle, busy: 'main', inFlight: { maxBytes: 100, backlogs: 0 } } as const
 const asked = { isInFlight: true }
-const repeated = holding(0, { hasBacklog: null }, { resolvesInPart: true, needsWholeBatch: true })
+const repeated = holding(0, {}, { resolvesInPart: true, needsWholeBatch: true, isRepeated: true })
 
 test.each<[string, Candidate[], Options, string | number | null]>([
   ['a backlog, at once', [holding(0)], {}, 'main 0 5000'],

@@ -44,8 +44,6 @@ export interface Decision<Partition> {
 
 const mayHaveBacklog = ({ buffer }: Candidate) => buffer.mayHaveBacklog
 const hasBacklog = ({ buffer }: Candidate) => buffer.hasBacklog === true
-/** `eachBatch` has resolved nothing of its last batch. */
-const isRepeated = ({ buffer, needsWholeBatch }: Candidate) => needsWholeBatch && buffer.hasBacklog === null
 
 export function nextFetch<Partition extends Candidate>(situation: Situation<Partition>): Decision<Partition> {
   const { partitions, hasQuiet, busy, limits, pace } = situation
@@ -133,8 +131,8 @@ function neededAt<Partition extends Candidate>(
   due: readonly Partition[],
   isLongPoll: boolean,
 ): number {
-  if (due.some(each => mayHaveBacklog(each) && !isRepeated(each))) return 0
-  if (due.some(isRepeated)) return respondedAt + shortWait.minMs
+  if (due.some(each => mayHaveBacklog(each) && !each.isRepeated)) return 0
+  if (due.some(({ isRepeated }) => isRepeated)) return respondedAt + shortWait.minMs
   const isNeeded = (isLongPoll && hasQuiet && takesQuiet) || due.some(({ buffer }) => buffer.isEmpty || isFull)
   if (!isNeeded) return Number.POSITIVE_INFINITY
   return idleWorkers > 0 ? 0 : respondedAt + lingerMs

@@ -146,8 +146,8 @@ export class HandlerTurn implements Turn {
     // Fetch unresolved records again instead of reusing them. The handler may have modified the message objects, or may
     // want to get these records again together with newer ones.
     state.resolvesInPart = cursor.knownPosition < rest.nextOffset
-    const hasDoneNothing = !cursor.isPast(rest.firstOffset) && !this.seeks.has(state)
-    state.needsWholeBatch = state.resolvesInPart && (state.needsWholeBatch || hasDoneNothing)
+    state.isRepeated = !cursor.isPast(rest.firstOffset) && !this.seeks.has(state)
+    state.needsWholeBatch = state.resolvesInPart && (state.needsWholeBatch || state.isRepeated)
     if (cursor.position !== rest.nextOffset) cursor.bufferOutdated()
     // The unresolved records have already waited for `minBytes` once, so fetch them again without that wait.
     if (state.resolvesInPart && cursor.isPast(rest.firstOffset)) cursor.backlogSeen(true)

@@ -1,6 +1,6 @@
 // Handlers that ask for the same records again and again. They must get what the log holds by then, at no higher cost.
 import type { RunOptions, Service } from '../../driver/service'
-import { at, atMost, below, none, range, sleep } from '../helpers'
+import { at, atLeast, atMost, below, none, range, sleep } from '../helpers'
 import { startPod, stop } from '../pods'
 import type { Script, Scripts } from '../script'
 
@@ -97,7 +97,47 @@ const limitIsLifted: Script = async testbed => {
   sim.check('laterFetches', pod.sent('Fetch').length - before, below(60))
 }
 
+/** Partition 0 is retried by pause and seek, while slow handlers work off the backlogs of twelve others. */
+const retriesBesideBacklogs: Script = async testbed => {
+  const sim = testbed({ partitions: 13 })
+  for (const id of range(12, 1)) for (const _ of range(25)) sim.send(id, 10, { size: 10_000 })
+  for (const _ of range(30)) sim.send(0, 20, { size: 1000 })
+  let [passed, tries] = [0, 0]
+  const run = ({ consumer }: Service): RunOptions => ({
+    eachMessage({ partition, message, pause }) {
+      if (partition > 0) return sleep(50)
+      if (Number(message.offset) % 20 < 19 || ++tries % 3 === 0) return passed++
+      consumer.seek(at(message.offset))
+      return setTimeout(pause(), 200)
+    },
+  })
+  await startPod(sim, run, { fromBeginning: true })
+  await sleep(120_000)
+  sim.check('passed', passed, atLeast(4))
+}
+
+/** The handler keeps its offsets elsewhere, and moves on by seeks. One of its calls does nothing. */
+const seeksOn: Script = async testbed => {
+  const sim = testbed({ latency: 0.5 })
+  for (const _ of range(200)) sim.send(0, 10, { size: 100 })
+  let [calls, next] = [0, 0]
+  const run = ({ consumer }: Service): RunOptions => ({
+    autoCommit: false,
+    eachBatchAutoResolve: false,
+    async eachBatch({ batch }) {
+      if (++calls === 2) return
+      await sleep(1)
+      next = Number(batch.messages.slice(0, 10).at(-1)!.offset) + 1
+      consumer.seek(at(next))
+    },
+  })
+  await startPod(sim, run, { fromBeginning: true, maxBytesPerPartition: 4000 })
+  sim.check('drainedAfterMs', await sim.until(() => next === 2000), atMost(1.3))
+}
+
 export default {
+  'refetches: retries by pause and seek go on beside backlogs': retriesBesideBacklogs,
+  'refetches: eachBatch seeks on after a call that did nothing': seeksOn,
   'refetches: eachBatch resolves nothing': resolvesNothing,
   'refetches: a rate limit by pause and seek is lifted': limitIsLifted,
   'refetches: a record that blocks its partition is removed': poisonIsRemoved,

@@ -72,6 +72,15 @@ export default {
     sim => sim.cluster.stop(1, { frozen: true, failOverMs: 6000 }),
     3,
   ),
+  'request timeouts: a FindCoordinator that no broker answers emits one after requestTimeout': async testbed => {
+    const sim = testbed({ brokers: 3 })
+    const pod = sim.service({ client: { requestTimeout } })
+    let hasEvent = false
+    pod.consumer.on(pod.consumer.events.REQUEST_TIMEOUT, () => (hasEvent = true))
+    pod.process.lossOf = api => (/Coordinator/.test(api) ? loss : undefined)
+    pod.start().catch(() => {})
+    sim.check('firstEventMs', await sim.until(() => hasEvent, 100_000), (ms, stock) => ms < stock + 1500)
+  },
   'request timeouts: a round that waits for a killed member emits none': async testbed => {
     const sim = testbed({ partitions: 3 })
     const [pod, killed] = [await sim.start(), await sim.start()]

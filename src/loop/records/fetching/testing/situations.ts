@@ -16,7 +16,14 @@ export const holding = (
     keepsUp: false,
     ...buffer,
   },
-  ...{ resolvesInPart: false, needsWholeBatch: false, standing: 'wanted', isInFlight: false, isUrgent: false },
+  ...{
+    resolvesInPart: false,
+    needsWholeBatch: false,
+    isRepeated: false,
+    standing: 'wanted',
+    isInFlight: false,
+    isUrgent: false,
+  },
   ...rest,
 })
 
