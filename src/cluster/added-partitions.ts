@@ -1,4 +1,3 @@
-import type { PartitionList } from '../protocol'
 import { includes, type Ranges, union } from '../support/ranges'
 import { now } from '../support/timing'
 import { nameOf } from './by-topic'
@@ -53,7 +52,7 @@ export class AddedPartitions {
   }
 
   /** @param added those of the `assigned` partitions that the leader lists as added */
-  roundEnded(topics: readonly string[], assigned: readonly PartitionList[], added: readonly PartitionList[]): void {
+  roundEnded(topics: readonly string[], assigned: Listed, added: Listed): void {
     this.lastSizes = new Map(topics.map(topic => [topic, this.cluster.partitions(topic).length]))
     // The leader's metadata may be newer than this member's.
     for (const { topic, partitions } of assigned)
@@ -114,3 +113,5 @@ export class AddedPartitions {
 }
 
 const none: Ranges = []
+
+type Listed = readonly { readonly topic: string; readonly partitions: readonly number[] }[]
