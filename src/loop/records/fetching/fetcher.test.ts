@@ -30,7 +30,7 @@ test('with many partitions, all are looked at only after enough changes, or afte
     void a.buffer.take()
     return callsForUpdate(fetcher, [a])
   }
-  expect([isDueAfter(4000), isDueAfter(3999)]).toEqual([true, false])
+  expect([isDueAfter(16_000), isDueAfter(15_999)]).toEqual([true, false])
 })
 
 test('a partition that nothing fetches calls for an update as soon as a worker is idle', () => {
