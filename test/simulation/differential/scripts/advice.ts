@@ -121,7 +121,8 @@ export default {
   ),
   "advice: after new partitions, a bare roundRobinAssignor spreads a plain assigner's backlog": laggingGroup(
     [addSixPartitions, addTwoPods, deployRoundRobin({})],
-    atMost(1.05),
+    // Two partitions a pod, from the deploy on. Stock spreads them 20 s sooner, when the pods are added.
+    below(2.25 * backlogMs),
     { assigner: 'sticky' },
   ),
 
