@@ -128,8 +128,8 @@ export class Leader {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
       this.warnOfMembers(group.unreadable)
       this.warnOfTools(group.tools)
-      warnOfUnusedWeights(this.reporter, group.topics, this.options.weights)
       const topics = new Map(await this.readTopics(group.topics))
+      warnOfUnusedWeights(this.reporter, topics, this.options.weights)
       const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
       for (const [topic, racks] of topics) {

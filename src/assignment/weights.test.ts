@@ -57,3 +57,14 @@ test('the leader warns once of topics that nobody subscribes to', async () => {
   await plan()
   expect(lines).toMatchObject([{ level: 'warn', fields: { event: 'weights-unused', topics: 'ordres, audit' } }])
 })
+
+test.each<[Weights, object[]]>([
+  [{ t: { 3: 2, default: 5 } }, []],
+  [{ t: { 3: 2, 4: 2, 12: 2, default: 5 } }, [{ event: 'weights-unused', partitions: 't-4, t-12' }]],
+  [{ t: { 4: 2 }, ordres: { 9: 2 } }, [{ event: 'weights-unused', topics: 'ordres', partitions: 't-4' }]],
+])('the leader warns once of the partitions in %j that their topic lacks', async (weights, expected) => {
+  const { plan, lines } = lead(weights)
+  await plan()
+  await plan()
+  expect(lines.map(({ fields }) => fields)).toMatchObject(expected)
+})

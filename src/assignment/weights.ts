@@ -31,13 +31,27 @@ export function statedWeights(assignments: Parameters<typeof statementIn>[0]): W
   }
 }
 
-/** Only the leader can tell, because other members may subscribe to topics that this one does not. */
+/**
+ * Only the leader can tell, because other members may subscribe to topics that this one does not.
+ *
+ * @param subscribed the partitions of each subscribed topic, or null if they are unknown
+ */
 export function warnOfUnusedWeights(
   reporter: Pick<Reporter, 'warnOnce'>,
-  subscribed: ReadonlySet<string>,
+  subscribed: ReadonlyMap<string, { readonly length: number } | null>,
   weights: Weights = {},
 ): void {
-  const topics = list(unusedWeights(subscribed, weights))
-  const message = `The option weights names topics that no member subscribes to (${topics}); check their spelling`
-  if (topics) reporter.warnOnce('weights-unused', { topics }, message)
+  const topics = list(unusedWeights(new Set(subscribed.keys()), weights))
+  const lacking = Object.entries(weights).flatMap(([topic, stated]) => {
+    const count = subscribed.get(topic)?.length ?? Infinity
+    return Object.keys(stated).flatMap(id => (Number(id) >= count ? `${topic}-${id}` : []))
+  })
+  const partitions = list(lacking)
+  const problems = [
+    topics && `topics that no member subscribes to (${topics}); check their spelling`,
+    partitions && `partitions that do not exist (${partitions}); a topic's numbers begin at 0`,
+  ].filter(Boolean)
+  const fields = { ...(topics && { topics }), ...(partitions && { partitions }) }
+  if (problems.length > 0)
+    reporter.warnOnce('weights-unused', fields, `The option weights names ${problems.join('. It also names ')}`)
 }
