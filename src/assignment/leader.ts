@@ -9,7 +9,7 @@ import { partitionsWhere } from '../planner/partition-lists'
 import { roundRobin } from '../planner/roundrobin'
 import type { Plan, PlanMember, PlanRequest, Strategy, TopicSpec } from '../planner/types'
 import { runInSlices, type Work } from '../planner/work'
-import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, NameTable } from '../protocol'
+import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, type MemberClaims, NameTable } from '../protocol'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
 import type { Reporter } from '../report/reporter'
@@ -19,6 +19,8 @@ import { now, timers, yieldToEventLoop } from '../support/timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import { consoleConsumersOf } from './console-consumers'
 import { allHolders, holdersOf } from './holders'
+import { keepersOf, type MeasuredGroup, weightsByLoad } from './measured-weights'
+import { MemberWarnings } from './member-warnings'
 import { LastOwners, type MemberHistory } from './moves/owners'
 import { type Subscription, toBuffer } from './subscription'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
@@ -75,10 +77,7 @@ export class Leader {
    */
   private knownTopics: GroupPlan['topics'] = new Map()
   readonly unitWarnings: UnitWarnings
-  /** The members whose subscription was malformed in the previous plan, so that a lasting problem is logged once. */
-  private unreadable = new Set<string>()
-  /** The console consumers of the previous plan, so that each is logged once. */
-  private tools: ReadonlySet<string> = new Set()
+  private readonly memberWarnings: MemberWarnings
   /**
    * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a
    * restart), and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
@@ -93,6 +92,7 @@ export class Leader {
     private readonly subscription: Pick<Subscription, 'strategies'>,
   ) {
     this.unitWarnings = new UnitWarnings(reporter)
+    this.memberWarnings = new MemberWarnings(reporter)
   }
 
   configure(options: AssignorOptions): void {
@@ -100,7 +100,7 @@ export class Leader {
   }
 
   /** The options that a group takes from whichever member leads it. */
-  get goals(): Pick<PlanRequest, 'evenTopics' | 'weights'> {
+  get goals(): Pick<AssignorOptions, 'evenTopics' | 'weights'> {
     const { evenTopics, weights } = this.options
     return { evenTopics, weights }
   }
@@ -126,10 +126,9 @@ export class Leader {
       )
     try {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
-      this.warnOfMembers(group.unreadable)
-      this.warnOfTools(group.tools)
+      this.memberWarnings.ofUnreadable(group.unreadable)
+      this.memberWarnings.ofTools(group.tools)
       const topics = new Map(await this.readTopics(group.topics))
-      warnOfUnusedWeights(this.reporter, topics, this.options.weights)
       const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
       for (const [topic, racks] of topics) {
@@ -138,7 +137,8 @@ export class Leader {
         // and a replica that moves to another rack causes no rebalance.
         if (racks && !racksMatter) topics.set(topic, withoutRacks(racks.length))
       }
-      const request = { strategy, topics: specs, members: group.members, ...this.goals }
+      const { weights, loadChanged } = this.weightsFor({ topics: specs, members: group.members }, topics)
+      const request = { strategy, topics: specs, members: group.members, evenTopics: this.options.evenTopics, weights }
       const trace = { groupId: this.reporter.groupId, strategy, members: members.length }
       const current = plannedGroup(request)
       let planFailed = false
@@ -156,13 +156,15 @@ export class Leader {
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       const { moved: _, ...planReport } = plan.report
       return {
-        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
+        assignments: await runInSlices(this.encode(plan, request, keepersOf(group.members)), yieldToEventLoop),
         report: {
           ...planReport,
           ...ownerChanges,
           planMs: timers.now() - start,
           planFailed,
           unreadableMembers: group.unreadable,
+          loadChanged,
+          overloaded: group.members.flatMap(({ memberId, load }) => (load?.isOverloaded ? memberId : [])),
           ...changesSince(this.last, current, previous.leaderId),
         },
         topics,
@@ -178,6 +180,12 @@ export class Leader {
       logFailure(error, 'the leader starts another rebalance')
       return null
     }
+  }
+
+  private weightsFor(group: MeasuredGroup, topics: GroupPlan['topics']) {
+    const { weights } = this.options
+    if (weights !== 'measured') warnOfUnusedWeights(this.reporter, topics, weights)
+    return weights === 'measured' ? weightsByLoad(this.reporter, group) : { weights, loadChanged: [] }
   }
 
   private remember(strategy: Strategy, plan: Plan, generation: number, members: readonly PlanMember[]): void {
@@ -210,7 +218,7 @@ export class Leader {
   private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
     const names = new NameTable()
     const unreadable: UnreadableMember[] = []
-    const members: MemberHistory[] = []
+    const members: (MemberHistory & Pick<MemberClaims, 'load'>)[] = []
     const allTopics = new Set<string>()
     const tools = consoleConsumersOf(joined)
     for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
@@ -231,7 +239,8 @@ export class Leader {
     return { members, unreadable, tools, topics: allTopics }
   }
 
-  private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
+  private *encode(plan: Plan, request: PlanRequest, keepers: ReadonlySet<string>): Work<MemberAssignment[]> {
+    const statement = statementOf(request.weights)
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
     const leaving = new Set(plan.report.handOver?.leaving)
@@ -243,7 +252,7 @@ export class Leader {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
       // the start. Under `sticky` the list stays empty, as some clients would mistake it for their own partitions.
-      const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
+      const added = partitionsWhere(request.strategy === 'sticky' ? [] : assigned, (topic, id) =>
         this.added.isListed(topic, id),
       )
       const roles = {
@@ -252,7 +261,7 @@ export class Leader {
         hasSuccessor: succeeded.has(memberId),
         isOwed: assigned.length === 0 && plan.withheld(memberId).length > 0,
       }
-      const weights = memberId === this.round.memberId ? statementOf(this.options.weights) : undefined
+      const weights = memberId === this.round.memberId || keepers.has(memberId) ? statement : undefined
       const incoming = plan.incoming(memberId)
       entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming, weights }))
       yield
@@ -272,29 +281,6 @@ export class Leader {
     const message = 'Some subscribed topics are unavailable; only the other topics are assigned'
     if (newlyMissing.length > 0) this.reporter.warn('topics-missing', { topics: list(newlyMissing) }, message)
     return this.knownTopics
-  }
-
-  private warnOfTools(tools: ReadonlySet<string>): void {
-    for (const memberId of tools)
-      if (!this.tools.has(memberId))
-        this.reporter.warn(
-          'console-consumer',
-          { memberId },
-          `Member ${memberId} is kafka-console-consumer. It gets no partitions, because it would commit records that the service has not handled. Run the tool with another --group, or with none`,
-        )
-    this.tools = tools
-  }
-
-  private warnOfMembers(unreadable: readonly UnreadableMember[]): void {
-    for (const { memberId, reason, topicsKnown } of unreadable.filter(each => !this.unreadable.has(each.memberId)))
-      this.reporter.warn(
-        'member-unreadable',
-        { memberId, reason },
-        topicsKnown
-          ? `Member ${memberId} sent a partly malformed subscription (${reason}); that part is ignored`
-          : `Member ${memberId} sent a malformed subscription (${reason}); it gets no partitions`,
-      )
-    this.unreadable = new Set(unreadable.map(({ memberId }) => memberId))
   }
 }
 

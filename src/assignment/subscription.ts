@@ -10,6 +10,7 @@ import {
   encodeStickyUserData,
   encodeSubscription,
   extendUserData,
+  type LoadReport,
   type PartitionList,
   type SubscriptionExtension,
   stockName,
@@ -17,7 +18,7 @@ import {
 } from '../protocol'
 import { checkSubscription } from './units'
 
-export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked'>
+export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked' | 'load'>
 
 export const noHandOver: HandOverFields = {
   version: null,
@@ -119,9 +120,10 @@ export class Subscription {
    * may have to start a round within the same generation, and filling in the field then makes that difference. The
    * leader can still read the generation from userData.
    */
-  protocols(handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol[] {
+  protocols(handOver: HandOverFields | null = null, isStaticStart = false, load?: LoadReport): GroupProtocol[] {
     const names = [...new Set([...this.strategies, stockName])]
-    return names.map(name => this.encodeFor(name, name === cooperativeName ? handOver : null, isStaticStart))
+    const fields = handOver || load ? { ...(handOver ?? noHandOver), load } : null
+    return names.map(name => this.encodeFor(name, name === cooperativeName ? fields : null, isStaticStart))
   }
 
   /** Whether this member may keep partitions in a rebalance. As in Java's client, it must list no eager assignor. */

@@ -1,5 +1,5 @@
 // A group is planned with its leader's weights. The leader states them in its own assignment, where DescribeGroups shows
-// them. In the subscriptions, they would fill the group's record in __consumer_offsets once for each member.
+// them, and in those of a few members that measure. In all subscriptions, they would fill the group's record in __consumer_offsets once for each member.
 
 import { unusedWeights, weightsProblem } from '../planner/input/weights'
 import type { Weights } from '../planner/types'
@@ -22,7 +22,10 @@ export function statementIn(assignments: readonly (Uint8Array | null | undefined
 /** The weights that a group was planned with. They are 'unknown' if they did not fit, or are malformed. Never throws. */
 export function statedWeights(assignments: Parameters<typeof statementIn>[0]): Weights | 'unknown' | undefined {
   const text = statementIn(assignments)
-  if (text === undefined) return undefined
+  return text === undefined ? undefined : parseWeights(text)
+}
+
+export function parseWeights(text: string): Weights | 'unknown' {
   try {
     const weights: Weights = JSON.parse(text)
     return weightsProblem(weights) ? 'unknown' : weights

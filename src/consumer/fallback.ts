@@ -149,7 +149,8 @@ export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'war
 
 /** Warns once of options that kafkajs' loop ignores. They are no error, because a rollback leaves them set. */
 export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Reporter, 'warnOnce'>): void {
-  const ignored = ownLoopOptions.filter(name => options[name] !== undefined).join(', ')
+  const measured = options.weights === 'measured' ? ['weights'] : []
+  const ignored = [...ownLoopOptions.filter(name => options[name] !== undefined), ...measured].join(', ')
   if (!ignored) return
   reporter.warnOnce(
     'options-ignored',

@@ -17,7 +17,7 @@ export const defaultMaxPollIntervalMs = (sessionTimeout: number): number => Math
 
 /** Fills in the assignor's default options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
-  options: Pick<AssignorOptions, (typeof ownLoopOptions)[number]>,
+  options: Pick<AssignorOptions, (typeof ownLoopOptions)[number] | 'weights'>,
   { heartbeatInterval, sessionTimeout }: { heartbeatInterval: number; sessionTimeout: number },
 ) => ({
   instanceId: () => instanceIdOf(options),
@@ -30,6 +30,7 @@ export const memberOptions = (
   takeOverTimeoutMs: options.takeOverTimeoutMs ?? defaultTakeOverTimeoutMs,
   version: options.version ?? podVersion(),
   onWarmUp: options.onWarmUp,
+  measuresLoad: options.weights === 'measured',
   stateDirectory: options.stateDirectory ?? defaultStateDirectory(),
 })
 

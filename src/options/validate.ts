@@ -67,9 +67,9 @@ export function validateOptions(factory: string, options: unknown): AssignorOpti
   if (isLogger(options))
     throw invalidOption('logger', `${factory}: got a logger in place of options; write ${factory}({ logger })`)
   const valid: AssignorOptions = options === undefined ? {} : validateAgainst(factory, options, checks)
-  if (valid.weights === undefined) return valid
+  if (valid.weights === undefined || valid.weights === 'measured') return valid
   const problem = weightsProblem(valid.weights)
-  if (problem) throw invalidOption('weights', `${factory}: ${problem}`)
+  if (problem) throw invalidOption('weights', `${factory}: ${problem}${typeof valid.weights === 'string' ? "; the only word is 'measured'" : ''}`)
   return { ...valid, weights: JSON.parse(JSON.stringify(valid.weights)) }
 }
 

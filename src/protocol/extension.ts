@@ -3,6 +3,7 @@
 // only append fields.
 
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
+import { type LoadReport, readLoadReport, writeLoadReport } from './load-report'
 import { NameTable } from './names'
 import { Reader } from './reader'
 import type { PartitionList, Problem } from './types'
@@ -30,6 +31,7 @@ export interface SubscriptionExtension {
    * member still owns these partitions, the leader moves them rather than others.
    */
   readonly revoked: readonly PartitionList[]
+  readonly load?: LoadReport | undefined
 }
 
 /** The timeouts in ms that the coordinator applies to a static member. Only that member's successor reads them. */
@@ -51,7 +53,7 @@ export interface AssignmentExtension {
   /** The member gets nothing only because other members have to give up its partitions first. */
   readonly isOwed: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
-  /** Only in the leader's own assignment: the weights that it has planned with (see assignment/weights.ts). */
+  /** Only for the leader and a few members that measure: the weights of the plan (see assignment/weights.ts). */
   readonly weights?: string | undefined
 }
 
@@ -75,8 +77,8 @@ export function extendUserData(
 ): Uint8Array {
   const writer = new Writer()
   writer.int16(extensionVersion)
-  const { waiting, leaving, warmsUp, hasSought = false } = extension
-  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, false, hasSought))
+  const { waiting, leaving, warmsUp, hasSought = false, load } = extension
+  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, false, hasSought, Boolean(load)))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
   writer.topicPartitions(canonicalPartitions(extension.warming))
@@ -85,6 +87,7 @@ export function extendUserData(
   writer.int32(extension.waitingSince ?? -1)
   writer.topicPartitions(canonicalPartitions(extension.revoked))
   if (timeouts) for (const ms of [timeouts.sessionTimeout, timeouts.rebalanceTimeout]) writer.int32(ms)
+  if (load) writeLoadReport(writer, load)
   writer.int32(writer.written.length)
   writer.int32(marker)
   return Uint8Array.from([...standard, ...writer.written])
@@ -123,6 +126,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
   const readMs = () => reader.int32('extension.timeouts')
   const timeouts = flags & 8 ? { sessionTimeout: readMs(), rebalanceTimeout: readMs() } : undefined
   if (flags & 32) skipHandled(reader)
+  if (flags & 128) Object.assign(extension, { load: readLoadReport(reader) })
   const listed = extension.coPartitioned.flat()
   if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
   const { problem } = reader

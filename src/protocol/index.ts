@@ -9,6 +9,7 @@ export {
   type Timeouts,
   timeoutsIn,
 } from './extension'
+export type { LoadReport, PartitionLoad } from './load-report'
 export { NameTable } from './names'
 export { cooperativeName, stockName } from './protocol-names'
 export { decodeSubscription, encodeSubscription, type SubscriptionFields } from './subscription'

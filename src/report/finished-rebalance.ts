@@ -21,6 +21,7 @@ const noCauses: Causes = {
   joined: [],
   left: [],
   handedOver: [],
+  loadChanged: [],
   rejectedClaims: [],
   planFailed: false,
 }
@@ -83,6 +84,7 @@ const withRound = (earlier: Causes, plan: GroupPlanReport, reason: string): Caus
   joined: [...without(earlier.joined, plan.left), ...without(plan.joined, earlier.left)],
   left: [...without(earlier.left, plan.joined), ...without(plan.left, earlier.joined)],
   handedOver: [...new Set([...earlier.handedOver, ...handingOver(plan)])],
+  loadChanged: [...new Set([...earlier.loadChanged, ...plan.loadChanged])],
   rejectedClaims: [...earlier.rejectedClaims, ...plan.rejectedClaims],
   planFailed: earlier.planFailed || plan.planFailed,
 })
@@ -100,6 +102,7 @@ function reasonOf(reason: string, plan: GroupPlanReport): string {
     'topics appeared': plan.topicsAppeared,
     'topics grew': plan.topicsGrown,
     'topics vanished': plan.topicsVanished,
+    overloaded: plan.overloaded,
   }
   const parts = Object.entries(changes).filter(([, names]) => names.length > 0)
   return parts.map(([what, names]) => `${what}: ${list(names, 3)}`).join('; ') || reason

@@ -24,7 +24,9 @@ export function rebalanceLine(
   const left = clients(finished.left)
   const handedOver = clients(finished.handedOver)
   const causes = [joined && `${joined} joined`, left && `${left} left`, handedOver && `${handedOver} handed over`]
-  const cause = causes.filter(Boolean).join(', ') || finished.reason
+  const loadChanged = list(finished.loadChanged, 5)
+  const ofLoad = loadChanged && `; the load of ${loadChanged} has changed`
+  const cause = (causes.filter(Boolean).join(', ') || finished.reason) + ofLoad
   const group = { event: 'rebalance', generation, strategy, members, partitions }
   // Members that run stock kafkajs do not report their previous partitions, so moves cannot be counted.
   if (hasStockMember) {
@@ -41,7 +43,7 @@ export function rebalanceLine(
   }
   const wasAvoidable = minimumMoves < moved
   const least = wasAvoidable ? ` (least possible ${minimumMoves})` : ''
-  const heaviest = loadRatio ? `; the heaviest member has ${loadRatio.toFixed(2)} times the mean load` : ''
+  const heaviest = loadRatio ? `; by the weights, the heaviest member has ${loadRatio.toFixed(2)} times the mean load` : ''
   const took = durationMs === null ? '' : `; the rebalance took ${seconds(durationMs)}`
   return {
     ...group,
@@ -49,7 +51,7 @@ export function rebalanceLine(
     kept,
     ...(wasAvoidable && { minimumMoves }),
     ...(durationMs !== null && { durationMs }),
-    ...unlessEmpty({ loadRatio, joined, left, handedOver, ...problems }),
+    ...unlessEmpty({ loadRatio, loadChanged, joined, left, handedOver, ...problems }),
     message:
       partitions > 0 && moved + kept === 0
         ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}${heaviest}`

@@ -149,11 +149,18 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       [],
       fromStatus(({ credentialsRefused }) => (credentialsRefused ? 1 : 0)),
     ),
+    busyShare: metric(
+      client.Gauge,
+      'kafka_consumer_busy_ratio',
+      "The share of about the last minute in which the consumer's workers were busy",
+      [],
+      fromStatus(({ busyShare = 0 }) => busyShare),
+    ),
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
     loadRatio: metric(
       client.Gauge,
       'kafka_assignor_load_ratio',
-      "With weights, the heaviest member's load as a multiple of the mean; 0 on a former leader",
+      "By the weights and not by the traffic, the heaviest member's load as a multiple of the mean; 0 on a former leader",
       [],
       { aggregator: 'max' },
     ),
@@ -214,7 +221,7 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
 
   return {
     started(consumer, labels, status) {
-      for (const gauge of [metrics.stall, metrics.credentialsRefused]) watchStatus(gauge, consumer, { labels, status })
+      for (const gauge of [metrics.stall, metrics.credentialsRefused, metrics.busyShare]) watchStatus(gauge, consumer, { labels, status })
     },
     rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves, plan }) {
       startAtZero(labels)

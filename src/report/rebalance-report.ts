@@ -94,7 +94,9 @@ export interface FinishedRebalance {
    * `roundrobin` move needlessly. The sticky strategies take it from their own plan, so it is no check of those.
    */
   readonly minimumMoves: number
-  /** The heaviest member's load as a multiple of the mean, once the rebalance has ended. Present only with `weights`. */
+  /** With `weights: 'measured'`, the partitions for whose load the weights have changed, the one that was off most first. */
+  readonly loadChanged: readonly string[]
+  /** By the `weights`, the heaviest member's load as a multiple of the mean, once the rebalance has ended. */
   readonly loadRatio?: number
   /**
    * Milliseconds from the leader's JoinGroup request to the end of this round. If an earlier round revoked the moved
@@ -144,6 +146,10 @@ export interface GroupPlanReport extends Omit<PlanReport, 'moved'>, OwnerChanges
   readonly planMs: number
   /** True if the assignment could not be computed, so that the leader has assigned the partitions round robin. */
   readonly planFailed: boolean
+  /** See `FinishedRebalance.loadChanged`. */
+  readonly loadChanged: readonly string[]
+  /** With `weights: 'measured'`, the members that have started the round because of their load. */
+  readonly overloaded: readonly string[]
   /** The members whose subscription bytes were malformed, wholly or in part. */
   readonly unreadableMembers: readonly UnreadableMember[]
   /**
@@ -193,7 +199,7 @@ export interface RebalanceMetrics {
   started?(
     consumer: object,
     labels: ConsumerLabels,
-    status: () => { state: string; stalledMs: number; credentialsRefused?: boolean } | null,
+    status: () => { state: string; stalledMs: number; credentialsRefused?: boolean; busyShare?: number } | null,
   ): void
   rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void
   /** Called when the consumer has no partitions any more, because it lost its membership, left the group or stopped. */

@@ -42,6 +42,11 @@ export interface ConsumerStatus {
    * a broker restarts. With a plain assigner it is always false.
    */
   readonly credentialsRefused: boolean
+  /**
+   * For which share of about the last minute the consumer's workers were busy, from 0 to 1. It has one worker for each
+   * partition, up to `partitionsConsumedConcurrently`. With a plain assigner it is always 0.
+   */
+  readonly busyShare: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
   /**
@@ -95,6 +100,7 @@ export const notStarted: ConsumerStatus = {
   lastHandledAt: null,
   stalledMs: 0,
   credentialsRefused: false,
+  busyShare: 0,
   ready: false,
   healthy: true,
   reason: 'stopped',

@@ -14,6 +14,8 @@ export function minOf(values: Iterable<number>, ceiling = Number.POSITIVE_INFINI
   return min
 }
 
+export const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0)
+
 /** The first name that occurs for a second time, if any. */
 export function firstDuplicate(names: readonly string[]): string | undefined {
   const seen = new Set<string>()

@@ -46,6 +46,23 @@ tests:
             exp_annotations: { summary: "A consumer of one-stalls cannot join its group, read a partition or commit" }
           - exp_labels: { severity: critical, group_id: restarts }
             exp_annotations: { summary: "A consumer of restarts cannot join its group, read a partition or commit" }
+  # Neither a group that is busy all over, nor a short burst, nor a quiet group with a skew raises the alert.
+  - interval: 1m
+    input_series:
+      - { series: 'kafka_consumer_busy_ratio{group_id="skewed",client_id="a"}', values: "0.95x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="skewed",client_id="b"}', values: "0.4x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="full",client_id="a"}', values: "0.99x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="full",client_id="b"}', values: "0.85x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="burst",client_id="a"}', values: "0.3x10 1x9" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="burst",client_id="b"}', values: "0.3x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="quiet",client_id="a"}', values: "0.5x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="quiet",client_id="b"}', values: "0.01x20" }
+    alert_rule_test:
+      - alertname: ConsumerBusierThanGroup
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group_id: skewed, client_id: a }
+            exp_annotations: { summary: A consumer of skewed is much busier than the others }
   # Credentials that are refused for a few minutes, as in a rotation, raise no alert.
   - interval: 1m
     input_series:

@@ -16,6 +16,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The credentials of a consumer of {{ $labels.group_id }} no longer open a connection
+      - alert: ConsumerBusierThanGroup
+        # It has busy partitions or is slow. If all consumers are busy, the alert on lag fires instead.
+        expr: |
+          kafka_consumer_busy_ratio > 0.8
+            and kafka_consumer_busy_ratio > on (group_id) group_left 1.3 * avg by (group_id) (kafka_consumer_busy_ratio)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A consumer of {{ $labels.group_id }} is much busier than the others
       - alert: ConsumerCrashes
         expr: |
           sum by (group_id) (

@@ -1,3 +1,4 @@
+import type { PartitionLoad } from '../../protocol'
 import type { Round } from '../../report/reporter'
 import type { Partition } from './partitions'
 
@@ -28,6 +29,8 @@ export interface PartitionConsumer {
   isStuck(): boolean
   /** Whether the handler has thrown twice in a row for some partition, and has not succeeded with it since. */
   keepsFailing(): boolean
+  /** The partitions whose load is known, and how many of them can be handled at once. */
+  loads(): { partitions: PartitionLoad[]; concurrency: number }
 }
 
 /** Receives the events of a member. `src/loop/run/run.ts` turns them into kafkajs' events, such as GROUP_JOIN. */

@@ -1,6 +1,7 @@
 import { maxBackoffMs } from '../../cluster/failures'
 import { stockName } from '../../protocol'
 import { now } from '../../support/timing'
+import { LoadReports } from '../load/load-reports'
 import { callbackTimeoutOf } from './callbacks'
 import { DeadMembers } from './crash-recovery/dead-members'
 import { Departure } from './departure'
@@ -56,7 +57,8 @@ export class Member {
     this.ownership = new Ownership(membership, group, consumer, listener)
     this.handOver = new HandOver(membership, group, () => consumer.keepsFailing())
     this.deadMembers = new DeadMembers(membership.options.stateDirectory, group)
-    this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
+    const loadReports = new LoadReports(membership, () => consumer.loads(), group.reporter)
+    this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch, loadReports)
     this.releases = new Releases(membership, group, consumer, this.ownership, this.rounds, this.waits)
     this.recovery = new Recovery(membership, group, this.ownership, this.handOver, listener)
     this.heartbeats = new Heartbeats(membership, group.coordinator, group.inBackground, {
@@ -67,6 +69,7 @@ export class Member {
         if (membership.state !== 'consuming') return
         this.recovery.backoff.confirmed()
         this.rejoinAfterReload()
+        loadReports.check()
         this.group.inBackground(() => this.topicWatch.checkForDeleted())
       },
       rebalancing: () => membership.rejoin(groupIsRebalancing),

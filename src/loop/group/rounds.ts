@@ -14,6 +14,7 @@ import { subtract } from '../../planner/partition-lists'
 import { canonicalPartitions, cooperativeName, stockName } from '../../protocol'
 import { type RoundTimes, unknownTimes } from '../../report/finished-rebalance'
 import { now } from '../../support/timing'
+import type { LoadReports } from '../load/load-reports'
 import type { Group } from './group'
 import type { HandOver } from './hand-over/hand-over'
 import type { Membership } from './membership'
@@ -41,6 +42,7 @@ export class Rounds {
     private readonly group: Group,
     private readonly handOver: HandOver,
     private readonly topicWatch: TopicWatch,
+    private readonly loadReports: LoadReports,
   ) {}
 
   /**
@@ -78,6 +80,7 @@ export class Rounds {
         // After REBALANCE_IN_PROGRESS the next round has already begun, and until it ends the coordinator accepts
         // commits of this generation. So this round need not be finished.
         this.isUnfinished = !isRebalancing(error)
+        this.loadReports.syncFailed(error)
         throw error
       })
       this.isUnfinished = false
@@ -142,7 +145,7 @@ export class Rounds {
   private get protocols() {
     const { coordinator, subscription } = this.group
     const isStaticStart = coordinator.instanceId !== null && !coordinator.memberId
-    return subscription.protocols(this.handOver.announce(), isStaticStart)
+    return subscription.protocols(this.handOver.announce(), isStaticStart, this.loadReports.report)
   }
 
   private async plan({ groupProtocol, members }: Joined): Promise<GroupPlan> {
@@ -185,6 +188,7 @@ export class Rounds {
     this.watchTopics(joined, plan)
     membership.synced(round)
     membership.noteStable(syncSentAt)
+    this.loadReports.roundEnded(extension.weights)
     this.handOver.roundEnded(round, extension, gained)
     return { round, gained, assignedTopics: received.map(({ topic }) => topic) }
   }

@@ -1,7 +1,7 @@
 import { consoleConsumersOf } from '../../assignment/console-consumers'
 import { strategyOf } from '../../assignment/subscription'
 import type { TopicStates } from '../../assignment/topics'
-import { statementIn, statementOf } from '../../assignment/weights'
+import { statedWeights, statementIn, statementOf } from '../../assignment/weights'
 import type { GroupDescription } from '../../cluster/requests'
 import { planInSlices } from '../../planner'
 import { sizeOf, subtract } from '../../planner/partition-lists'
@@ -29,12 +29,14 @@ export async function checkAssignment(
     const group = await coordinator.describeGroup()
     if (/Rebalance/.test(group?.state ?? '')) return { reason: 'the group is rebalancing' }
     const members = membersOf(group, protocol, coordinator.memberId)
-    const stated = statementIn(group!.members.map(({ memberAssignment }) => memberAssignment))
-    if (stated !== statementOf(leader.goals.weights)) return { reason: 'the weights have changed with a restart' }
+    const assignments = group!.members.map(({ memberAssignment }) => memberAssignment)
+    const weights = leader.goals.weights === 'measured' ? statedWeights(assignments) : leader.goals.weights
+    if (weights === 'unknown' || statementIn(assignments) !== statementOf(weights))
+      return { reason: 'the weights have changed with a restart' }
     const subscribed = [...new Set(members.flatMap(each => each.topics))]
     const states = await topics.read(subscribed)
     const specs: Record<string, TopicSpec> = Object.fromEntries(states.found)
-    const request = { strategy: strategyOf(protocol), topics: specs, members, ...leader.goals }
+    const request = { strategy: strategyOf(protocol), topics: specs, members, ...leader.goals, weights }
     const plan = await planInSlices(request, yieldToEventLoop)
     const isRight = members.every(({ memberId, released }) => isSame(released, plan.assignment(memberId)))
     return isRight ? { topics: subscribed, states } : { reason: 'the assignment is out of date after a restart' }

@@ -5,6 +5,7 @@ import { describeError } from '../../support/errors'
 import { dateOf, now, timers } from '../../support/timing'
 import type { Group } from '../group/group'
 import type { Membership } from '../group/membership'
+import { BusyShare } from '../load/busy-share'
 import { describeStall, minStallMs, type Stall, Stalls, seconds, type Watched } from './stalls'
 
 export const checkEveryMs = 1000
@@ -20,6 +21,7 @@ export class Health {
    */
   private failure: unknown = null
   private stalls: Stalls
+  private busy = new BusyShare()
   private timer: NodeJS.Timeout | undefined
   /** When each reason for a stall was last logged. */
   private readonly warnedAt = new Map<string, number>()
@@ -43,6 +45,7 @@ export class Health {
     if (!this.shouldRun()) this.stalls = new Stalls(partitions, coordinator)
     timers.clearTimeout(this.timer)
     this.run = run
+    this.busy = new BusyShare()
     this.stalls.outOfGroup({ reason: 'it has not finished starting' })
   }
 
@@ -77,6 +80,7 @@ export class Health {
       assigned: partitionsByTopic(listOf(assigned)),
       lastHandledAt: dateOf(records.handledAt),
       stalledMs,
+      busyShare: membership.isAlive ? Math.round(100 * this.busy.value) / 100 : 0,
       ready: membership.isActive && membership.lastRound !== null,
       // A stalled consumer stays healthy: the cause may be a broker that is down, and a restart would not fix that.
       healthy: problem === null,
@@ -114,6 +118,7 @@ export class Health {
     const { sessionTimeout } = run.membership.config
     run.membership.eventLoopWasBlocked(blockedMs)
     if (!this.shouldRun()) return
+    this.busy.update(run.records)
     this.stalls.update(run)
     if (blockedMs > sessionTimeout) {
       const message = `Nothing in this process ran for ${seconds(blockedMs)}, longer than the session timeout: its event loop was blocked, or it was paused`

@@ -175,6 +175,15 @@ export class ConsumeLoop implements PartitionConsumer {
     return makeLastCommits(states, this)
   }
 
+  loads(): ReturnType<PartitionConsumer['loads']> {
+    const { partitions, service } = this.run
+    const measured = [...partitions.values()].flatMap(({ topic, partition, buffer, meter }) => {
+      const load = meter.read(!buffer.isEmpty && !service.isPaused(partition))
+      return load ? { topic, id: partition.id, ...load } : []
+    })
+    return { partitions: measured, concurrency: service.concurrency }
+  }
+
   keepsFailing(): boolean {
     return this.retries.keepsFailing
   }

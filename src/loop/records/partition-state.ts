@@ -1,6 +1,7 @@
 import { Backoff } from '../../cluster/failures'
 import { now } from '../../support/timing'
 import type { Partition } from '../group/partitions'
+import { Meter } from '../load/meter'
 import { CommittedOffset } from './commits/committed-offset'
 import type { BufferedRecords } from './fetching/fetch-buffer'
 import { Cursor } from './positions/cursor'
@@ -24,6 +25,7 @@ export class PartitionState {
   readonly cursor: Cursor
   readonly committed = new CommittedOffset()
   readonly log = new KnownLog()
+  readonly meter = new Meter()
   /** For its lookups and Fetch requests. The delay ends when a Fetch succeeds, or there is a new leader or position. */
   readonly backoff = new Backoff()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */

@@ -38,6 +38,8 @@ export class RunState {
    * a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
+  /** How long all turns that have ended have taken together. */
+  turnsMs = 0
   readonly commitMetadata: CommitMetadata
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false

@@ -2,7 +2,7 @@ import { changesSince, type PlannedGroup, plannedGroup } from '../../../assignme
 import { LastOwners } from '../../../assignment/moves/owners'
 import type { AssignorOptions } from '../../../options'
 import { plan } from '../../../planner'
-import type { PartitionList, PlanMember, Strategy } from '../../../planner/types'
+import type { PartitionList, PlanMember, Strategy, Weights } from '../../../planner/types'
 import { runAtOnce } from '../../../planner/work'
 import type { LogFields } from '../../../report/logger'
 import type { RebalanceReport } from '../../../report/rebalance-report'
@@ -51,7 +51,7 @@ export class ReportedGroup {
       const lastGeneration = this.owned.has(memberId) ? this.generation : null
       return { memberId, owned: this.owned.get(memberId) ?? [], lastGeneration, ...common, ...says[memberId] }
     })
-    const request = { strategy: this.strategy, topics, members, weights: this.options.weights }
+    const request = { strategy: this.strategy, topics, members, weights: this.options.weights as Weights }
     const planned = plan(request)
     const current = plannedGroup(request)
     const counting = this.owners.after(planned, this.generation + 1, members, current.topics, () => false)
@@ -59,7 +59,7 @@ export class ReportedGroup {
     this.owners = owners
     const changes = { ...changesSince(this.last, current, ''), ...ownerChanges }
     const { moved: _, ...planReport } = planned.report
-    const report = { ...planReport, ...changes, planMs: 1, planFailed: false, unreadableMembers: [] }
+    const report = { ...planReport, ...changes, planMs: 1, planFailed: false, unreadableMembers: [], loadChanged: [], overloaded: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
     const synced = this.reporter.logPlan({

@@ -94,6 +94,7 @@ export class Workers {
     } finally {
       turnEnded()
       run.turns.delete(state.name)
+      run.turnsMs += now() - turn.startedAt
       run.membership.changed.notify()
     }
     this.seeks.update(state)
@@ -149,7 +150,9 @@ export class Workers {
       this.retries.passed(state, callsEachBatch ? 1 : handled.size)
       if (handled.size > 0) this.batchesSinceCommit += handled.size / open.size
       state.batchesEnded++
-      service.events.batchEnded(handled, now() - startedAt)
+      const ms = now() - startedAt
+      state.meter.handled(Number(handled.nextOffset - startOffset), ms)
+      service.events.batchEnded(handled, ms)
     } catch (thrown) {
       if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'threw')
       // The retry gets freshly fetched records, because the failed handler may have modified the message objects.

@@ -11,6 +11,8 @@ export const choices = {
   /** 'plain' is `stickyAssignor()` on kafkajs' loop. The others run the package's. */
   assigner: ['cooperative', 'plain', 'sticky', 'range', 'roundrobin'],
   handsOver: [false, true],
+  /** Its traffic lasts long enough for that. A build without the option plays without it. */
+  measuresWeights: [false, true],
   /** The longest that a partition callback takes. The seed chooses which ones there are. */
   callbackMs: [0, 20, 1500],
   /** Whether the service keeps its state in those callbacks: it seeks, or writes and commits. */
@@ -123,7 +125,7 @@ const themes: Record<string, { choices: Choice[]; events: readonly Event[] }> = 
 }
 
 /** How often a choice leaves its default. */
-const chances = { inTheme: 0.7, size: 0.35, other: 0.04, backlog: 0.75, workMs: 0.7, busy: 0.3 }
+const chances = { inTheme: 0.7, size: 0.35, other: 0.04, backlog: 0.75, workMs: 0.7, busy: 0.3, measured: 0.06 }
 
 export function draw(seed: number, isWanted = (_: Spec) => true): Drawn {
   const random = createRandom(mix(seed, 20))
@@ -134,13 +136,14 @@ export function draw(seed: number, isWanted = (_: Spec) => true): Drawn {
       if (chosen.some(theme => theme.choices.includes(name))) return chances.inTheme
       return sizes.includes(name) ? chances.size : chances.other
     }
-    const varied = names.filter(name => random.chance(chanceOf(name)))
+    const varied = names.filter(name => name !== 'measuresWeights' && random.chance(chanceOf(name)))
     const drawn: Drawn = Object.fromEntries(varied.map(name => [name, random.pick<unknown>(choices[name].slice(1))]))
     // Much shows only if the handlers are still in the backlog when something happens. Most backlogs are gone by then.
     if (random.chance(chances.busy)) Object.assign(drawn, { backlog: 3000, workMs: random.pick([200, 1500]) })
     drawn.event ??= random.pick(random.pick(chosen).events)
     // What an event has left behind shows when partitions move.
     if (drawn.event !== 'none' && random.chance(0.5)) drawn.secondEvent ??= random.pick(moves)
+    if (createRandom(mix(seed, 21)).chance(chances.measured)) drawn.measuresWeights = true
     const spec = specOf(drawn)
     const idlePollsPerSecond = (spec.pods * spec.brokers * 1000) / spec.maxWaitTimeInMs
     if (idlePollsPerSecond <= 30 && spec.backlog + spec.perSecond > 0 && isWanted(spec)) return drawnOf(spec)
@@ -154,6 +157,7 @@ export function specOf(drawn: Drawn): Spec {
   const defers = s.defers !== 'no'
   if (s.assigner === 'plain') reset('callbackMs', 'usesCallbacks')
   if (s.assigner !== 'cooperative' || !has(s, 'deploy')) reset('handsOver')
+  if (s.assigner !== 'cooperative') reset('measuresWeights')
   if (s.handler === 'eachMessage') reset('resolves', 'heartbeats')
   if (s.defers !== 'buffer') reset('flushMs')
   if (defers) reset('onError', 'seeksBack')

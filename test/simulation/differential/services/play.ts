@@ -9,8 +9,10 @@ import { runOptions } from './handler'
 import { gracePeriodMs, Pod, type Surroundings } from './pod'
 import { World, warmMs } from './world'
 
-/** When the traffic ends, and when the group is stopped although it is still catching up. */
-const [trafficMs, limitMs] = [60_000, 240_000]
+const minutesOf = ({ measuresWeights }: Spec) => (measuresWeights ? 7 : 1)
+const trafficMsOf = (spec: Spec) => 60_000 * minutesOf(spec)
+/** How long after the traffic the group is stopped, although it is still catching up. */
+const catchUpMs = 180_000
 /** A group that has finished no record for this long is stuck. */
 const stuckMs = 45_000
 /** A run that exceeds these is in a busy loop, which would take minutes to simulate. */
@@ -59,7 +61,7 @@ export async function play(sim: Testbed, spec: Spec, seed: number, isWatched: bo
       if (api === 'Fetch')
         for (const { partitions = [] } of response?.topics ?? [])
           run.fetchedBytes += sum(partitions.map(each => each.records?.length ?? 0))
-      run.spins ||= sim.clock.events > busyLoop.events || run.fetchedBytes > busyLoop.fetchedBytes
+      run.spins ||= sim.clock.events > minutesOf(spec) * busyLoop.events || run.fetchedBytes > minutesOf(spec) * busyLoop.fetchedBytes
       if (run.spins) resolve()
     }
   })
@@ -70,6 +72,8 @@ export async function play(sim: Testbed, spec: Spec, seed: number, isWatched: bo
 async function live(run: Played): Promise<void> {
   const { sim, world, pods } = run
   const { spec, random } = world
+  const trafficMs = trafficMsOf(spec)
+  const limitMs = trafficMs + catchUpMs
   if (spec.topics > 1) sim.createTopic('payments', spec.partitions)
   produceBacklog(world)
   const eventsAt = [12_000, 27_000].map(at => at + random.int(0, 6000))
@@ -122,6 +126,7 @@ function produceBacklog(world: World): void {
 /** The traffic takes at most half of one handler's time. */
 async function produceTraffic(world: World): Promise<void> {
   const { sim, spec, random } = world
+  const trafficMs = trafficMsOf(spec)
   const burst = spec.traffic === 'bursts' ? 20 : 1
   const gapMs = burst * Math.max(1000 / spec.perSecond, 2 * recordMs(spec))
   // A group that starts at the end of the log has to have started.

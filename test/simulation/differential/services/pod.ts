@@ -87,7 +87,12 @@ export class Pod {
     const { spec } = world
     const mayHaveLost = () => this.crashes > 0 || !hasOnly(spec, 'join', 'deploy', 'leave', 'replay')
     const timed = callbacks.of({ name: `m${pods.length}`, newAt: -1, mayHaveLost }, durations, () => undefined)
-    const options = { ...timed, ...(spec.handsOver && { version: String(this.version) }) }
+    const measures = spec.measuresWeights && 'busyShare' in world.sim.modules.plugin.cooperativeStickyAssignor().status()
+    const options: AssignorOptions = {
+      ...timed,
+      ...(spec.handsOver && { version: String(this.version) }),
+      ...(measures && { weights: 'measured' }),
+    }
     if (!spec.usesCallbacks) return options
     return {
       ...options,

@@ -100,7 +100,11 @@ function addWeights(random: Random, config: Config, steps: Step[]) {
       : { ...Array.from({ length: count }, () => random.pick([0.5, 1, 1, 2, 3, 10])), default: random.int(1, 2) }
   const some = () => Object.fromEntries(config.topics.map(([name, count]) => [name, ofTopic(count)]))
   const same = some()
-  const [before, after] = random.pick([
+  const measured = config.assigner === 'cooperative' ? 'measured' : same
+  const [before, after] = random.pick<PodSpec['weights'][]>([
+    [measured, measured],
+    [same, measured],
+    [measured, {}],
     [same, same],
     [same, same],
     [{}, same],

@@ -1,0 +1,114 @@
+// `weights: 'measured'`. The group keeps its weights, at first none, until a partition is clearly busier or quieter than
+// they say. So noise moves nothing, and all rounds of a rebalance or a quick deploy have the same weights.
+
+import { nameOf } from '../cluster/by-topic'
+import { partitionsOf } from '../planner/input/numbered-group'
+import { weightOf } from '../planner/input/weights'
+import { readCoPartitioning } from '../planner/sticky/co-partitioning'
+import type { PlanMember, PlanRequest, Weights } from '../planner/types'
+import type { LoadReport } from '../protocol'
+import type { Reporter } from '../report/reporter'
+import { groupBy, maxOf, sumOf } from '../support/lists'
+import { parseWeights, statementOf } from './weights'
+
+/** A weight is wrong if it is off by this share of a member's mean load, and by `minError` of a handler's time. */
+const maxError = 0.15
+const minError = 0.05
+/** It must also be off by so many standard deviations, unless its owner has found itself overloaded beyond doubt. */
+const certainty = 3.5
+/** So many members keep the weights, besides the leader. If all did, that could overfill the group's state. */
+const maxKeepers = 5
+
+type Member = PlanMember & { readonly load?: LoadReport | undefined; readonly lastGeneration: number | null }
+export type MeasuredGroup = Pick<PlanRequest, 'topics'> & { readonly members: readonly Member[] }
+
+/** A partition's share of a handler's time, as the weights have it and as far as it is known. */
+interface Figure {
+  readonly topic: string
+  readonly id: number
+  readonly expected: number
+  readonly share: number
+  readonly variance: number
+}
+
+/**
+ * The weights for a plan, which depend only on what the members have sent. `loadChanged` names the partitions for which
+ * they have changed, the one that was off most first.
+ */
+export function weightsByLoad(reporter: Pick<Reporter, 'warnOnce'>, { topics, members }: MeasuredGroup) {
+  const last = keptWeights(members)
+  const all = figuresOf({ topics, members }, last)
+  const total = sumOf(all.map(({ expected }) => expected))
+  const limit = Math.max(minError, (maxError * total) / members.length)
+  const together = readCoPartitioning({ topics, members })
+  const units = [...groupBy(all, ({ topic, id }) => nameOf(together.get(topic)?.[0] ?? topic, id))]
+  const loadChanged = units
+    .map(([name, unit]) => ({ name, error: Math.abs(sumOf(unit.map(each => each.share - each.expected))), unit }))
+    .filter(({ error, unit }) => error > Math.max(limit, noiseOf(unit)))
+    .sort((a, b) => b.error - a.error)
+    .map(({ name }) => name)
+  if (loadChanged.length === 0) return { weights: last, loadChanged }
+  // A third of the limit leaves a margin, so that the next round finds these weights right.
+  const isNear = (figure: Figure, share: number) =>
+    Math.abs(figure.share - share) <= Math.max(limit / 3 / (together.get(figure.topic)?.length ?? 1), noiseOf([figure]))
+  const weights = summarize(all, isNear)
+  if (statementOf(weights) !== '') return { weights, loadChanged }
+  // Weights that no member can keep would be gone in the next round.
+  const message = 'The measured weights have more than 32 kB, so the group keeps those that it has. Give numbers instead'
+  reporter.warnOnce('weights-too-large', {}, message)
+  return { weights: last, loadChanged: [] }
+}
+
+/** The members that get the weights. They are spread over the group, as a deploy replaces neighbours together. */
+export function keepersOf(members: readonly Member[]): ReadonlySet<string> {
+  const ids = members.flatMap(({ memberId, load }) => (load ? memberId : []))
+  return new Set(ids.filter((_, i) => i % Math.ceil(ids.length / maxKeepers) === 0))
+}
+
+/** A member that has missed a round has outdated weights, and may report partitions that it no longer reads. */
+function currentReports(members: readonly Member[]): LoadReport[] {
+  const generation = maxOf(members.flatMap(({ load, lastGeneration }) => (load ? (lastGeneration ?? -1) : [])))
+  const sorted = members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1))
+  return sorted.flatMap(({ load, lastGeneration }) => (load && (lastGeneration ?? -1) === generation ? load : []))
+}
+
+function keptWeights(members: readonly Member[]): Weights {
+  const kept = currentReports(members).map(({ weights }) => (weights ? parseWeights(weights) : 'unknown'))
+  return kept.find(weights => weights !== 'unknown') ?? {}
+}
+
+/** A partition without a report, as with a new owner or one that lacks the option, is taken to be as its weight says. */
+function figuresOf({ topics, members }: MeasuredGroup, last: Weights): Figure[] {
+  const reported = currentReports(members)
+    .flatMap(({ partitions, isOverloaded }) => partitions.map(each => (isOverloaded ? { ...each, grain: 0 } : each)))
+    .filter(({ topic, id }) => id < partitionsOf(topics, topic))
+  const byName = new Map(reported.map(each => [nameOf(each.topic, each.id), each]))
+  // The share of a partition that weighs 1. It follows the traffic through the day.
+  const weight = sumOf(reported.map(({ topic, id }) => weightOf(last, topic, id)))
+  const scale = weight && sumOf(reported.map(({ share }) => share)) / weight
+  return Object.keys(topics)
+    .sort()
+    .flatMap(topic =>
+      Array.from({ length: partitionsOf(topics, topic) }, (_, id) => {
+        const expected = scale * weightOf(last, topic, id)
+        const { share = expected, grain = 0 } = byName.get(nameOf(topic, id)) ?? {}
+        return { topic, id, expected, share, variance: Math.max(share, expected) * grain }
+      }),
+    )
+}
+
+const noiseOf = (figures: readonly Figure[]) => certainty * Math.sqrt(sumOf(figures.map(({ variance }) => variance)))
+const meanOf = (figures: readonly Figure[]) => sumOf(figures.map(({ share }) => share)) / figures.length
+
+/** Names the partitions that differ clearly from their topic's median. The others get their mean. */
+function summarize(all: readonly Figure[], isNear: (figure: Figure, share: number) => boolean): Weights {
+  const mean = meanOf(all)
+  if (all.every(figure => isNear(figure, mean))) return {}
+  const round = (share: number) => Math.max(0.01, Number((share / mean).toPrecision(2)))
+  const ofTopic = (figures: readonly Figure[]) => {
+    const median = figures.toSorted((a, b) => a.share - b.share)[figures.length >> 1]!.share
+    const named = figures.flatMap(each => (isNear(each, median) ? [] : [[each.id, round(each.share)]]))
+    return { ...Object.fromEntries(named), default: round(meanOf(figures.filter(each => isNear(each, median)))) }
+  }
+  return Object.fromEntries([...groupBy(all, ({ topic }) => topic)].map(([topic, each]) => [topic, ofTopic(each)]))
+}

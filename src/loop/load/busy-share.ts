@@ -1,0 +1,23 @@
+import { now } from '../../support/timing'
+import type { RunState } from '../records/state'
+
+const smoothingMs = 60_000
+
+/** The share of the time in which a member's workers have been busy lately. Workers beyond one a partition do not count. */
+export class BusyShare {
+  value = 0
+  private at = now()
+  private busyMs = 0
+
+  update({ turns, turnsMs, partitions, service }: Pick<RunState, 'turns' | 'turnsMs' | 'partitions' | 'service'>): void {
+    const time = now()
+    if (time === this.at) return
+    let busyMs = turnsMs
+    for (const { startedAt } of turns.values()) busyMs += time - startedAt
+    const workers = Math.max(1, Math.min(service.concurrency, partitions.size))
+    const share = Math.min(1, (busyMs - this.busyMs) / (time - this.at) / workers)
+    this.value += (share - this.value) * (1 - Math.exp((this.at - time) / smoothingMs))
+    this.at = time
+    this.busyMs = busyMs
+  }
+}

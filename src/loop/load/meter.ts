@@ -1,0 +1,59 @@
+import type { PartitionLoad } from '../../protocol'
+import { now } from '../../support/timing'
+
+/** Figures are smoothed over this time, and reported after it. No member starts a round sooner after the last. */
+export const measuringMs = 300_000
+
+const decayOver = (ms: number) => Math.exp(-ms / measuringMs)
+
+/**
+ * Measures the handler time that arrives in one partition: the time for a record, times the records by which the log
+ * grows. The handler's own time would not do, because a member that is full cannot handle all that arrives.
+ */
+export class Meter {
+  private since = 0
+  private seenAt = 0
+  private end = -1n
+  private perMs = 0
+  private handledAt = 0
+  private offsets = 0
+  private handlerMs = 0
+
+  /** Called with the end of the log in each Fetch response. */
+  logSeen(end: bigint): void {
+    const time = now()
+    if (this.end < 0n || end < this.end) this.end = end
+    this.since ||= this.seenAt = time
+    const ms = time - this.seenAt
+    if (ms === 0) return
+    this.perMs += (Number(end - this.end) / ms - this.perMs) * (1 - decayOver(ms))
+    this.end = end
+    this.seenAt = time
+  }
+
+  /** It counts offsets, because the log's end also grows by markers, and by records that no handler gets. */
+  handled(offsets: number, ms: number): void {
+    const decay = decayOver(now() - this.handledAt)
+    this.offsets = this.offsets * decay + offsets
+    this.handlerMs = this.handlerMs * decay + ms
+    this.handledAt = now()
+  }
+
+  /**
+   * Null until the partition has been watched for long enough.
+   *
+   * @param isBehind whether records wait. The partition may then not be fetched, so that silence says nothing.
+   */
+  read(isBehind: boolean): Pick<PartitionLoad, 'share' | 'grain'> | null {
+    const until = isBehind ? this.seenAt : now()
+    if (!this.since || now() - this.since < measuringMs || until - this.since < measuringMs / 2) return null
+    if (this.offsets === 0) return this.perMs > 0 ? null : { share: 0, grain: 0 }
+    const recordMs = this.handlerMs / this.offsets
+    const unseen = decayOver(until - this.since)
+    return {
+      // A partition has one worker at most.
+      share: Math.min(1, (recordMs * this.perMs * decayOver(until - this.seenAt)) / (1 - unseen)),
+      grain: Math.min(1, (recordMs / (2 * measuringMs)) * ((1 + unseen) / (1 - unseen))),
+    }
+  }
+}
