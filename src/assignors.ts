@@ -141,7 +141,10 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
         `${name}: option "${stickyOnly}" needs cooperativeStickyAssignor or stickyAssignor`,
       )
     if (options.weights === 'measured' && strategy !== 'cooperative-sticky')
-      throw invalidOption('weights', `${name}: weights: 'measured' needs cooperativeStickyAssignor; give numbers instead`)
+      throw invalidOption(
+        'weights',
+        `${name}: weights: 'measured' needs cooperativeStickyAssignor; give numbers instead`,
+      )
     const consumers = new Consumers()
     return Object.assign(
       (config: AssignerConfig) => {

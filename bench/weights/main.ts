@@ -51,7 +51,11 @@ async function main(): Promise<void> {
     for (const side of Object.keys(sides)) {
       const runs: Awaited<ReturnType<typeof play>>[] = []
       for (const seed of range(seeds, 1)) runs.push(await play(kind, side, seed))
-      const medianOf = (name: 'heaviest' | 'moves') => percentile(runs.map(run => run[name]), 0.5)
+      const medianOf = (name: 'heaviest' | 'moves') =>
+        percentile(
+          runs.map(run => run[name]),
+          0.5,
+        )
       row.push(`${medianOf('heaviest').toFixed(2)}; ${Math.round(Math.max(...runs.map(run => run.waitMs)) / 1000)} s`)
       if (kind === 'a steady skew') moves.push(String(medianOf('moves')))
     }

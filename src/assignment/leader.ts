@@ -9,7 +9,14 @@ import { partitionsWhere } from '../planner/partition-lists'
 import { roundRobin } from '../planner/roundrobin'
 import type { Plan, PlanMember, PlanRequest, Strategy, TopicSpec } from '../planner/types'
 import { runInSlices, type Work } from '../planner/work'
-import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, type MemberClaims, NameTable } from '../protocol'
+import {
+  claimsOf,
+  decodeSubscription,
+  describeProblem,
+  encodeAssignment,
+  type MemberClaims,
+  NameTable,
+} from '../protocol'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
 import type { Reporter } from '../report/reporter'

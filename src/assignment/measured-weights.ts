@@ -54,7 +54,8 @@ export function weightsByLoad(reporter: Pick<Reporter, 'warnOnce'>, { topics, me
   const weights = summarize(all, isNear)
   if (statementOf(weights) !== '') return { weights, loadChanged }
   // Weights that no member can keep would be gone in the next round.
-  const message = 'The measured weights have more than 32 kB, so the group keeps those that it has. Give numbers instead'
+  const message =
+    'The measured weights have more than 32 kB, so the group keeps those that it has. Give numbers instead'
   reporter.warnOnce('weights-too-large', {}, message)
   return { weights: last, loadChanged: [] }
 }

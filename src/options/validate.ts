@@ -69,7 +69,11 @@ export function validateOptions(factory: string, options: unknown): AssignorOpti
   const valid: AssignorOptions = options === undefined ? {} : validateAgainst(factory, options, checks)
   if (valid.weights === undefined || valid.weights === 'measured') return valid
   const problem = weightsProblem(valid.weights)
-  if (problem) throw invalidOption('weights', `${factory}: ${problem}${typeof valid.weights === 'string' ? "; the only word is 'measured'" : ''}`)
+  if (problem)
+    throw invalidOption(
+      'weights',
+      `${factory}: ${problem}${typeof valid.weights === 'string' ? "; the only word is 'measured'" : ''}`,
+    )
   return { ...valid, weights: JSON.parse(JSON.stringify(valid.weights)) }
 }
 

@@ -42,6 +42,8 @@ export function readLoadReport(reader: Reader): LoadReport {
   return {
     isOverloaded: (reader.int16(field) & 1) !== 0,
     weights: reader.nullableString(field),
-    partitions: reader.array(field, 6, () => readTopic(reader.string(field))).flatMap(all => all.filter(({ id }) => id >= 0)),
+    partitions: reader
+      .array(field, 6, () => readTopic(reader.string(field)))
+      .flatMap(all => all.filter(({ id }) => id >= 0)),
   }
 }

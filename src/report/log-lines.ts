@@ -43,7 +43,9 @@ export function rebalanceLine(
   }
   const wasAvoidable = minimumMoves < moved
   const least = wasAvoidable ? ` (least possible ${minimumMoves})` : ''
-  const heaviest = loadRatio ? `; by the weights, the heaviest member has ${loadRatio.toFixed(2)} times the mean load` : ''
+  const heaviest = loadRatio
+    ? `; by the weights, the heaviest member has ${loadRatio.toFixed(2)} times the mean load`
+    : ''
   const took = durationMs === null ? '' : `; the rebalance took ${seconds(durationMs)}`
   return {
     ...group,

@@ -37,7 +37,8 @@ test('with weights, the log line and a gauge give the heaviest load against the 
   expect(await ratios()).toEqual([])
 
   leader.round(['a', 'b'], { t: 4 })
-  const message = 'First assignment: 4 partitions to 2 members; by the weights, the heaviest member has 1.50 times the mean load'
+  const message =
+    'First assignment: 4 partitions to 2 members; by the weights, the heaviest member has 1.50 times the mean load'
   expect(leader.lines[0]).toMatchObject({ fields: { loadRatio: 1.5 }, message })
   // Both consumers have the same labels.
   follower.round(['b', 'a'], { t: 4 }, { leaderId: 'a' })

@@ -221,7 +221,8 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
 
   return {
     started(consumer, labels, status) {
-      for (const gauge of [metrics.stall, metrics.credentialsRefused, metrics.busyShare]) watchStatus(gauge, consumer, { labels, status })
+      for (const gauge of [metrics.stall, metrics.credentialsRefused, metrics.busyShare])
+        watchStatus(gauge, consumer, { labels, status })
     },
     rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves, plan }) {
       startAtZero(labels)

@@ -3,10 +3,12 @@ import { readAssignment } from '../../assignment/round-end'
 import type { JoinGroupResponse } from '../../cluster/requests'
 import type { AssignorOptions } from '../../options'
 import { decodeAssignment, encodeStickyUserData, stockName } from '../../protocol'
+import { LoadReports } from '../load/load-reports'
 import { HandOver } from './hand-over/hand-over'
 import { Rounds } from './rounds'
 import {
   type FakeGroup,
+  fakeConsumer,
   fakeGroup,
   groupMember,
   host,
@@ -25,7 +27,8 @@ function start(options: AssignorOptions = {}) {
   const { membership, group, broker } = member
   const handOver = new HandOver(membership, group, () => false)
   const topicWatch = new TopicWatch(group, () => {})
-  const rounds = new Rounds(membership, group, handOver, topicWatch)
+  const loadReports = new LoadReports(membership, fakeConsumer().consumer.loads, group.reporter)
+  const rounds = new Rounds(membership, group, handOver, topicWatch, loadReports)
   async function round(assignment = synced([]), response: Partial<JoinGroupResponse> = {}) {
     broker.joinGroup.mockImplementation(() => after(30, { ...joined, ...response }))
     broker.syncGroup.mockImplementation(() => after(5, assignment))

@@ -26,7 +26,14 @@ function start(obstacleOf: () => Obstacle | null) {
     longestSilence: { of: 'a handler', ms: 0 },
   }
   const commits = { oldestFailure: undefined, lastRejection: undefined }
-  health.watch({ membership, records: { handledAt: 0 }, hangs: progress, obstacles: progress, commits })
+  const records = {
+    handledAt: 0,
+    turns: new Map(),
+    turnsMs: 0,
+    partitions: new Map(),
+    service: { concurrency: 1 } as never,
+  }
+  health.watch({ membership, records, hangs: progress, obstacles: progress, commits })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }
 }

@@ -9,7 +9,12 @@ export class BusyShare {
   private at = now()
   private busyMs = 0
 
-  update({ turns, turnsMs, partitions, service }: Pick<RunState, 'turns' | 'turnsMs' | 'partitions' | 'service'>): void {
+  update({
+    turns,
+    turnsMs,
+    partitions,
+    service,
+  }: Pick<RunState, 'turns' | 'turnsMs' | 'partitions' | 'service'>): void {
     const time = now()
     if (time === this.at) return
     let busyMs = turnsMs

@@ -56,8 +56,7 @@ export class Shop {
   async start(index = this.pods.length) {
     const { sim, version } = this
     const { optionsOf = () => ({ version: `v${version}` }), inBatches, concurrency = 1 } = this.options
-    const topics = [...sim.cluster.topics.keys()]
-    const pod = sim.service({ topics, assignor: { weights: 'measured', ...optionsOf(version, index) } }, rebalanceEvents)
+    const pod = sim.service({ assignor: { weights: 'measured', ...optionsOf(version, index) } }, rebalanceEvents)
     pod.onRequest = api => /join/i.test(api) && this.countMoves()
     const handle = (partition: number, { timestamp }: { timestamp: string }) => {
       this.waits.push(Date.now() - Number(timestamp))
@@ -72,7 +71,9 @@ export class Shop {
     }
     const run: RunOptions = inBatches ? { eachBatch } : { eachMessage: each => handle(each.partition, each.message) }
     let hasStarted = false
-    void sim.spawn(pod, { ...run, partitionsConsumedConcurrently: concurrency }, pod.name).then(() => (hasStarted = true))
+    void sim
+      .spawn(pod, { ...run, partitionsConsumedConcurrently: concurrency }, pod.name)
+      .then(() => (hasStarted = true))
     await sim.until(() => hasStarted)
     this.pods[index] = pod
   }

@@ -60,6 +60,8 @@ export abstract class Membership {
   issuesIds = true
   /** False for a coordinator that keeps the timeouts of a member's first JoinGroup, as before Kafka 3.3.2. */
   updatesTimeouts = true
+  /** The topic setting max.message.bytes of __consumer_offsets. */
+  maxBytes = Infinity
   /** By client id, the one that member ids show instead. The checks tell services apart by their real client ids. */
   readonly aliases = new Map<string, string>()
   /** The members of this generation that have not sent a SyncGroup yet. */
@@ -85,6 +87,13 @@ export abstract class Membership {
 
   get all() {
     return [...this.members.values()]
+  }
+
+  /** The part of the stored group that its members decide. */
+  get bytes() {
+    const metadataOf = ({ protocols }: GroupMember) =>
+      protocols.find(p => p.name === this.protocol)?.metadata ?? noBytes
+    return this.all.reduce((bytes, member) => bytes + metadataOf(member).length + member.assignment.length, 0)
   }
 
   /** Whether a round has begun that this member has not joined yet. */
@@ -136,6 +145,7 @@ export abstract class Membership {
     clock.at(clock.now + random.logUniform(0.3, 10), null, stream, () => {
       if (this.state !== 'completing' || this.generation !== generation || !this.members.has(memberId)) return
       for (const member of this.all) member.assignment = assignments.get(member.id) ?? noBytes
+      if (this.bytes > this.maxBytes) return this.failToStore()
       this.state = 'stable'
       this.save()
       for (const { id, assignment } of this.all) {
@@ -221,6 +231,13 @@ export abstract class Membership {
     const what =
       this.state === 'stable' ? 'changes the protocol of the group' : 'replaces a member that the leader plans for'
     this.changed(`${id} ${what}`)
+  }
+
+  private failToStore() {
+    const waiting = [...this.syncs.values()]
+    this.syncs.clear()
+    this.changed('the group is too large to be stored')
+    for (const reply of waiting) reply({ error: -1, assignment: noBytes })
   }
 
   private evict(id: string, reason: string) {

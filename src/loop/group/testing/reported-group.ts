@@ -59,7 +59,15 @@ export class ReportedGroup {
     this.owners = owners
     const changes = { ...changesSince(this.last, current, ''), ...ownerChanges }
     const { moved: _, ...planReport } = planned.report
-    const report = { ...planReport, ...changes, planMs: 1, planFailed: false, unreadableMembers: [], loadChanged: [], overloaded: [] }
+    const report = {
+      ...planReport,
+      ...changes,
+      planMs: 1,
+      planFailed: false,
+      unreadableMembers: [],
+      loadChanged: [],
+      overloaded: [],
+    }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
     const synced = this.reporter.logPlan({

@@ -61,7 +61,9 @@ export async function play(sim: Testbed, spec: Spec, seed: number, isWatched: bo
       if (api === 'Fetch')
         for (const { partitions = [] } of response?.topics ?? [])
           run.fetchedBytes += sum(partitions.map(each => each.records?.length ?? 0))
-      run.spins ||= sim.clock.events > minutesOf(spec) * busyLoop.events || run.fetchedBytes > minutesOf(spec) * busyLoop.fetchedBytes
+      run.spins ||=
+        sim.clock.events > minutesOf(spec) * busyLoop.events ||
+        run.fetchedBytes > minutesOf(spec) * busyLoop.fetchedBytes
       if (run.spins) resolve()
     }
   })

@@ -87,7 +87,8 @@ export class Pod {
     const { spec } = world
     const mayHaveLost = () => this.crashes > 0 || !hasOnly(spec, 'join', 'deploy', 'leave', 'replay')
     const timed = callbacks.of({ name: `m${pods.length}`, newAt: -1, mayHaveLost }, durations, () => undefined)
-    const measures = spec.measuresWeights && 'busyShare' in world.sim.modules.plugin.cooperativeStickyAssignor().status()
+    const measures =
+      spec.measuresWeights && 'busyShare' in world.sim.modules.plugin.cooperativeStickyAssignor().status()
     const options: AssignorOptions = {
       ...timed,
       ...(spec.handsOver && { version: String(this.version) }),
