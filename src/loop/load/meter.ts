@@ -1,8 +1,10 @@
 import type { PartitionLoad } from '../../protocol'
 import { now } from '../../support/timing'
 
-/** Figures are smoothed over this time, and reported after it. No member starts a round sooner after the last. */
+/** Figures are smoothed over this time. No member starts a round sooner after the last. */
 export const measuringMs = 300_000
+/** They are reported a little sooner, so that all members have theirs by the time that one starts a round. */
+const reportAfterMs = 0.9 * measuringMs
 
 const decayOver = (ms: number) => Math.exp(-ms / measuringMs)
 
@@ -46,7 +48,7 @@ export class Meter {
    */
   read(isBehind: boolean): Pick<PartitionLoad, 'share' | 'grain'> | null {
     const until = isBehind ? this.seenAt : now()
-    if (!this.since || now() - this.since < measuringMs || until - this.since < measuringMs / 2) return null
+    if (!this.since || now() - this.since < reportAfterMs || until - this.since < measuringMs / 2) return null
     if (this.offsets === 0) return this.perMs > 0 ? null : { share: 0, grain: 0 }
     const recordMs = this.handlerMs / this.offsets
     const unseen = decayOver(until - this.since)
