@@ -1,7 +1,7 @@
 import os from 'node:os'
 import { expect, jest, test } from '@jest/globals'
 import pino from 'pino'
-import { cooperativeStickyAssignor, rangeAssignor } from '../assignors'
+import { cooperativeStickyAssignor, rangeAssignor, stickyAssignor } from '../assignors'
 import { memberOptions } from './defaults'
 import { mergeOptions, validateOptions } from './validate'
 
@@ -51,6 +51,14 @@ test('an option that is set to its default behaves like the default', () => {
 test('an assignor that would ignore evenTopics or weights refuses them', () => {
   expect(() => rangeAssignor({ weights: { t: 2 } })).toThrow(expect.objectContaining({ field: 'weights' }))
   expect(() => rangeAssignor({ evenTopics: true })).toThrow(expect.objectContaining({ field: 'evenTopics' }))
+})
+
+test("only the cooperative assignor takes weights: 'measured'", () => {
+  const refusal = (message: string) =>
+    expect.objectContaining({ field: 'weights', message: expect.stringContaining(message) })
+  expect(() => cooperativeStickyAssignor({ weights: 'measured' })).not.toThrow()
+  expect(() => stickyAssignor({ weights: 'measured' })).toThrow(refusal('cooperativeStickyAssignor'))
+  expect(() => cooperativeStickyAssignor({ weights: 'auto' as never })).toThrow(refusal("'measured'"))
 })
 
 test('keepKafkaJSLoop can be added to any options, although some of them then have no effect', () => {

@@ -46,6 +46,18 @@ test("a static member's timeouts come last, and are no part of its claims", () =
   expect(read(bytes)).toEqual(read(userData))
 })
 
+test('a load report comes after the timeouts, in the documented layout', () => {
+  const load = { weights: '{}', isOverloaded: true, partitions: [{ topic: 't', id: 2, share: 0.5, grain: 0.001 }] }
+  const bytes = extendUserData(
+    encodeCooperativeUserData(7),
+    { ...extension, load },
+    { sessionTimeout: 1, rebalanceTimeout: 2 },
+  )
+  const report = '0001 00027b7d 00000001 000174 00000001 00000002 3a98 001e'
+  expect(bytes.subarray(-41, -8)).toEqual(bytesOf(`00000001 00000002 ${report}`))
+  expect(read(bytes)).toEqual({ ...read(userData), load })
+})
+
 test('fields that a later version appends are ignored', () => {
   const later = Buffer.concat([userData.subarray(0, -8), Buffer.from('abcd0000004d4b4a5341', 'hex')])
   later.writeInt16BE(1, 4)

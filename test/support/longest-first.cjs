@@ -5,6 +5,7 @@ const Sequencer = require('@jest/test-sequencer').default
 
 /** The slowest integration files, slowest first. Jest starts them first, so its workers finish close together. */
 const longest = [
+  'long/measured-weights',
   'long/three-brokers',
   'suite/examples',
   'suite/engine',
