@@ -40,6 +40,13 @@ test('the response names the topics in weights that no member subscribes to', ()
   expect([unused({ t: 2, T: 2, u: 2, default: 2 }), unused({ t: 2 })]).toEqual([['T', 'u', 'default'], undefined])
 })
 
+test('the response names the partitions in weights that their topic lacks, unless the topic is missing', () => {
+  const weights = { t: { 1: 5, 2: 5, 40: 5, default: 2 }, u: { 9: 5 }, gone: { 0: 5 } }
+  const members = [{ memberId: 'A', topics: ['t', 'gone'] }]
+  const response = planFromJson({ strategy: 'sticky', topics: { t: 2, u: 1 }, weights, members })
+  expect(response).toMatchObject({ unusedWeights: ['u', 't-2', 't-40'], missingTopics: ['gone'] })
+})
+
 test('minimumMoves gives no share to a member that waits or leaves', () => {
   const { withheld, minimumMoves } = plan(
     'cooperative-sticky',

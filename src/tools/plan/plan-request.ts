@@ -1,3 +1,5 @@
+import { nameOf } from '../../cluster/by-topic'
+import { partitionsOf } from '../../planner/input/numbered-group'
 import { unusedWeights } from '../../planner/input/weights'
 import { partitionsByTopic, sizeOf } from '../../planner/partition-lists'
 import type { PartitionList } from '../../planner/types'
@@ -24,9 +26,7 @@ export function responseTo(request: DryRunRequest, leftBy?: (partition: string) 
     plan.memberIds.map(id => [id, partitionsByTopic(canonicalPartitions(listsOf(id)))] as const)
   // `Object.fromEntries` also copes with a member named `__proto__`.
   const nonEmpty = (all: ReturnType<typeof shares>) => Object.fromEntries(all.filter(([, share]) => sizeOf(share) > 0))
-  const unused = request.weights
-    ? unusedWeights(new Set(request.members.flatMap(({ topics }) => topics)), request.weights)
-    : []
+  const unused = unusedIn(request)
   return {
     strategy,
     /** The partitions that are assigned in this rebalance. Every member has an entry, possibly empty. */
@@ -45,4 +45,15 @@ export function responseTo(request: DryRunRequest, leftBy?: (partition: string) 
     ...(request.reasons && { reasons: plan.reasons(leftBy) }),
     planMs,
   }
+}
+
+/** What the warning `weights-unused` would name: topics that nobody reads, and partitions that their topic lacks. */
+function unusedIn({ topics, members, weights }: DryRunRequest): string[] {
+  if (!weights) return []
+  const subscribed = new Set(members.flatMap(member => member.topics))
+  const lacking = Object.entries(weights).flatMap(([topic, stated]) => {
+    const count = (subscribed.has(topic) && partitionsOf(topics, topic)) || Infinity
+    return Object.keys(stated).flatMap(id => (Number(id) >= count ? nameOf(topic, Number(id)) : []))
+  })
+  return [...unusedWeights(subscribed, weights), ...lacking]
 }
