@@ -1,7 +1,7 @@
 /** A pod that falls behind because of one busy partition, and the remedy that the manual gives for it. */
 import { expect, test } from '@jest/globals'
 import { GroupDriver } from '../../test/support/driver'
-import { inspect } from '../../test/support/inspect'
+import { groupFlags, inspect, runCommand } from '../../test/support/inspect'
 import { sharedKafka } from '../../test/support/shared-kafka'
 import { now, until } from '../../test/support/wait'
 
@@ -54,3 +54,26 @@ test.concurrent.each(['sticky', 'cooperative-sticky'] as const)(
   },
   600_000,
 )
+
+async function watchGrownTopic(group: GroupDriver, topic: string) {
+  await group.add('a', 'b')
+  await group.settled()
+  await group.grow(topic, 6)
+  const { stdout } = await runCommand(['inspect', ...groupFlags(group), '--load', '--seconds', '2'])
+  expect(stdout).toMatch(/^Lag +unknown in \d partitions/m)
+  expect(stdout).toContain(`No advice yet: a topic has new partitions (${topic}-4, ${topic}-5)`)
+
+  await group.member('b').stop()
+  await group.settled()
+  const { load } = await inspect(group, '--load', '--seconds', '2')
+  expect(load!.added).toEqual([])
+  expect(load!.finding).not.toBe('grown')
+}
+
+test.concurrent('after a topic has grown, inspect gives no advice until the group has noticed', async () => {
+  const topic = 'weights-grown'
+  // Only a rebalance makes this group notice.
+  const consumer = { metadataMaxAge: 3_600_000 }
+  const group = await GroupDriver.start(sharedKafka, { topics: { [topic]: 4 }, consumer })
+  await watchGrownTopic(group, topic).finally(() => group.close())
+}, 120_000)

@@ -63,7 +63,7 @@ test('shows a group that does not become stable in time without assignments, and
 a
   Client      client-a at 10.0.0.1
 
-Lag         6 records; 1 partition without a committed offset
+Lag         unknown in 1 partition without a committed offset; 6 records in the others
 Behind      t-1: 6 records, on a
 Note        the group is rebalancing (PreparingRebalance); brokers return assignments only for a stable group
 `)

@@ -38,7 +38,8 @@ export async function sampleTraffic(connection: GroupConnection, topics: string[
   // A log can shrink, if it is truncated or its topic is created again.
   const growthOf = (name: string) =>
     readings.slice(1).map((ends, i) => Math.max(0, (ends.get(name) ?? 0) - (readings[i]!.get(name) ?? Infinity)))
-  const records = new Map([...readings[0]!.keys()].map(name => [name, growthOf(name)]))
+  // The last reading also has the partitions that were added meanwhile.
+  const records = new Map([...readings.at(-1)!.keys()].map(name => [name, growthOf(name)]))
   return { seconds: (performance.now() - start) / 1000, records }
 }
 

@@ -1,4 +1,5 @@
 import { writeFile } from 'node:fs/promises'
+import { namesOf } from '../../planner/partition-lists'
 import { StickyAssignorError } from '../../support/errors'
 import { printableJson } from '../../support/printable'
 import { GroupConnection } from '../cluster/connection'
@@ -14,7 +15,7 @@ import { readRequest } from '../plan/read-request'
 import { strategies } from '../strategies'
 import { limitsOf, predictDeploy } from './deploy'
 import { type Load, loadOf } from './load'
-import { type Report, readersOf, reportOn } from './report'
+import { type GroupReport, type Report, readersOf, reportOn } from './report'
 import { requestOf, strategyOf } from './request'
 import { renderText } from './text'
 import { changesOf, whatIf } from './what-if'
@@ -27,7 +28,8 @@ numbers of partitions, or are balanced by the group's weights. It is read-only.
 
 Find busy partitions:
   --load                    watch the ends of the logs, show the records a second that arrive for each member, and
-                            print the option "weights" if it would relieve the heaviest. Each record counts the same
+                            print the option "weights" if it would relieve the heaviest. Each record counts the same,
+                            so it also names members that are behind at an ordinary rate
   --seconds N               for how long to watch; default: 10
 
 Predict a rebalance, without changing the group:
@@ -127,7 +129,7 @@ async function inspectWith(connection: GroupConnection, flags: Flags): Promise<R
   const advice = 'perhaps waiting for running handlers: try again, or raise --timeout'
   if (!['Stable', 'Empty'].includes(group.state))
     throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}), ${advice}`)
-  const load = flags.load ? await measure(connection, group, flags.seconds) : null
+  const load = flags.load ? await measure(connection, group, report.group, flags.seconds) : null
   if (!wantsRequest) return { ...report, load }
   const request = requestOf(group, flags)
   if (save !== undefined)
@@ -144,10 +146,21 @@ async function inspectWith(connection: GroupConnection, flags: Flags): Promise<R
   }
 }
 
-async function measure(connection: GroupConnection, group: LiveGroup, seconds: number): Promise<Load> {
+async function measure(
+  connection: GroupConnection,
+  group: LiveGroup,
+  shown: GroupReport,
+  seconds: number,
+): Promise<Load> {
   if (group.members.length === 0) throw new CommandError('STICKY_ERR_EMPTY_GROUP', '--load: the group has no members')
   const topics = Object.keys(group.topics).filter(topic => group.topics[topic]! > 0)
-  return loadOf({ topics: group.specs, members: readersOf(group) }, await sampleTraffic(connection, topics, seconds))
+  const sample = await sampleTraffic(connection, topics, seconds)
+  const situation = {
+    lags: group.lags,
+    unnoticed: namesOf(shown.verdict?.unnoticed ?? {}),
+    isMeasured: shown.isMeasured,
+  }
+  return loadOf({ topics: group.specs, members: readersOf(group) }, sample, situation)
 }
 
 async function replay({ changes, strategy, evenTopics, reasons, ...flags }: Flags, file: string): Promise<Report> {

@@ -9,8 +9,13 @@ import type { GroupReport } from './report'
 /** Rounds a rate or a weight to three digits, but keeps all digits before the point. */
 export const short = (figure: number) => (figure >= 100 ? Math.round(figure) : Number(figure.toPrecision(3)))
 
-export function loadLines(load: Load, { protocol }: GroupReport): string[] {
-  const { seconds, members, advice, limit } = load
+const concurrency =
+  'First try a higher partitionsConsumedConcurrently in run(). That may be enough if your handlers mostly wait, as for a database.'
+const measuring =
+  'The group measures its weights by handler time, which says more than these rates, so set none by hand.'
+
+export function loadLines(load: Load, group: GroupReport): string[] {
+  const { seconds, members } = load
   const width = maxOf(
     members.map(({ memberId }) => printable(memberId).length),
     0,
@@ -19,21 +24,40 @@ export function loadLines(load: Load, { protocol }: GroupReport): string[] {
     const partitions = busiest.map(each => `${each.partition} ${short(each.perSecond)}`).join(', ')
     return `  ${printable(memberId).padEnd(width)}  ${`${short(perSecond)}`.padStart(7)}${partitions && `  busiest: ${partitions}`}`
   })
-  const alone = limit && `${limit.partitions.join(' with ')} alone gets ${short(limit.perSecond)} records a second`
-  const remedy = 'spread its keys over more partitions, or make the handler faster'
-  const lines = [
+  return [
     `Records a second that arrived in ${seconds} s; the mean is ${short(load.meanPerSecond)}:`,
     ...rows,
     '',
+    ...adviceLines(load, group),
   ]
-  if (load.finding === 'too-few')
+}
+
+function adviceLines(load: Load, { protocol, isMeasured }: GroupReport): string[] {
+  const { finding, members, advice, limit } = load
+  if (finding === 'grown')
     return [
-      ...lines,
+      `No advice yet: a topic has new partitions (${list(load.added)}). Try again when the group and the producers have noticed them.`,
+    ]
+  if (finding === 'too-few')
+    return [
       `The sample of ${counted(load.records, 'record')} is too small or too unsteady to tell. Raise --seconds, or try at a busier time.`,
     ]
+  if (finding === 'measured') return [measuring]
+  if (finding === 'slow')
+    return [
+      ...load.slow.map(
+        ({ memberId, lag }) =>
+          `${memberId} is ${counted(lag, 'record')} behind at an ordinary rate. Unless it is catching up or commits rarely, its records or the pod are slow.`,
+      ),
+      concurrency,
+      isMeasured
+        ? measuring
+        : "Otherwise give all members cooperativeStickyAssignor({ weights: 'measured' }), which balances by handler time.",
+    ]
+  const alone = limit && `${limit.partitions.join(' with ')} alone gets ${short(limit.perSecond)} records a second`
+  const remedy = 'spread its keys over more partitions, or make the handler faster'
   if (!advice)
     return [
-      ...lines,
       alone
         ? `Weights would not help, because ${alone}: ${remedy}.`
         : 'Weights would gain little: less than a tenth of the heaviest member’s load.',
@@ -43,18 +67,15 @@ export function loadLines(load: Load, { protocol }: GroupReport): string[] {
   const assignor = protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'
   if (Object.keys(advice.weights).length === 0)
     return [
-      ...lines,
       `Balancing by number would take ${gain}, with ${counted(advice.moves, 'move')}.`,
       `The partitions are about equally busy, so use ${assignor} without weights.`,
     ]
   return [
-    ...lines,
+    concurrency,
     `Weights would take ${gain}, with ${counted(advice.moves, 'move')}.`,
     ...(alone ? [`That is the limit, because ${alone}. To go lower, ${remedy}.`] : []),
     ...(advice.idleTopics.length > 0
-      ? [
-          `No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times, or one member can get most of it.`,
-        ]
+      ? [`No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times.`]
       : []),
     `Give ${assignor} this option on all members:`,
     '',

@@ -1,13 +1,19 @@
 import { expect, test } from '@jest/globals'
 import { sampleParts } from '../cluster/offsets'
-import { fakeCluster, groupOf, inspect, inspectJson, refuse } from '../testing/fake-broker'
+import { type FakeMember, fakeCluster, groupOf, inspect, inspectJson, refuse } from '../testing/fake-broker'
 import { run } from '../testing/run'
 import { loadOf } from './load'
 
 type Rates = Record<string, number[]>
 
 /** Three members that have the partitions in turn, and ten seconds of traffic. `inPart` gives a part's records. */
-function sampled(rates: Rates, inPart = (mean: number, _part: number) => mean, more: object = {}, count = 3) {
+function sampled(
+  rates: Rates,
+  inPart = (mean: number, _part: number) => mean,
+  more: object = {},
+  count = 3,
+  lags: (number | null)[] = [],
+) {
   const entries = Object.entries(rates)
   const members = Array.from({ length: count }, (_, m) => ({
     memberId: `m${m}`,
@@ -18,7 +24,11 @@ function sampled(rates: Rates, inPart = (mean: number, _part: number) => mean, m
   const partsOf = (rate: number) => Array.from({ length: sampleParts }, (_, i) => inPart((10 * rate) / sampleParts, i))
   const records = new Map(entries.flatMap(([topic, all]) => all.map((rate, id) => [`${topic}-${id}`, partsOf(rate)])))
   const topics = Object.fromEntries(entries.map(([topic, all]) => [topic, all.length]))
-  return loadOf({ topics, members }, { seconds: 10, records })
+  return loadOf(
+    { topics, members },
+    { seconds: 10, records },
+    { lags: new Map([['t', lags]]), unnoticed: [], isMeasured: false },
+  )
 }
 const even = (count: number, rate: number) => Array<number>(count).fill(rate)
 const oneBusy = [50, ...even(11, 5)]
@@ -36,7 +46,8 @@ test('one busy partition gets a weight, which leaves it alone on its member', ()
 test.each<[Rates, string]>([
   [{ orders: oneBusy, 'audit.v1': even(3, 1) }, "{ 'audit.v1': 0.2, orders: { 0: 10 } }"],
   [{ orders: [200, ...even(5, 40)], audit: even(12, 4) }, '{ orders: { 0: 50, default: 10 } }'],
-  [{ idle: [30, 0, 0, 30, ...even(50, 0)] }, '{ idle: { 0: 300, 3: 300 } }'],
+  [{ idle: [30, 0, 0, 30, ...even(50, 0)] }, '{ idle: { 0: 1, 3: 1, default: 0.0033 } }'],
+  [{ orders: oneBusy, nightly: even(30, 0) }, '{ nightly: 0.02, orders: { 0: 10 } }'],
   [{ ['__proto__']: oneBusy }, "{ ['__proto__']: { 0: 10 } }"],
   [{ '007': oneBusy }, "{ '007': { 0: 10 } }"],
 ])('the option is JavaScript for the weights of the prediction: %#', (rates, text) => {
@@ -79,11 +90,23 @@ test('chance does not pass for a busy partition, and does not hide one', () => {
   for (const option of options(oneBusy, 3)) expect(option).toMatch(/^weights: { t: { 0: [\d.]+(, \d+: [\d.]+)? } }$/)
 })
 
+interface Setting {
+  /** The first reading's lag of each partition, or null if it has no commit. */
+  lags?: (number | null)[]
+  sizes?: { t: number }
+  each?: FakeMember
+}
+
 /** A group whose logs grow by these records with each request for their ends. */
-function growing(records: number[], a = [0, 1], b = [2, 3]) {
-  const has = (t: number[]) => ({ topics: ['t'], assigned: { t } })
-  const broker = fakeCluster({ t: 4 }, groupOf({ a: has(a), b: has(b) }))
-  const ends = records.map(() => 10_000)
+function growing(records: number[], a = [0, 1], b = [2, 3], { lags = [], sizes = { t: 4 }, each }: Setting = {}) {
+  const has = (t: number[]) => ({ topics: ['t'], assigned: { t }, ...each })
+  const broker = fakeCluster(sizes, groupOf({ a: has(a), b: has(b) }))
+  const ends = records.map(() => 100_000)
+  const partitions = records.map((count, partition) => {
+    const { [partition]: lag = 0 } = lags
+    return { partition, offset: `${lag === null ? -1 : 100_000 + count - lag}` }
+  })
+  broker.offsetFetch = async () => ({ responses: [{ topic: 't', partitions }] })
   broker.listOffsets = async ({ topics }) => ({
     responses: topics.map(({ topic, partitions }) => ({
       topic,
@@ -111,6 +134,72 @@ test('even traffic on uneven shares, as under outdated weights, needs no option'
   expect((await inspect('--load --seconds 1')).stdout).toMatch(
     /\n\nBalancing by number would take 33% off.* 1 move\.\n.*equally busy, so use \w+\(\) without weights\.\n$/,
   )
+})
+
+const watch = async () => (await inspect('--load --seconds 1')).stdout
+const skewed = [300, 100, 100, 100]
+
+test('names concurrency before weights', async () => {
+  growing(skewed)
+  expect(await watch()).toMatch(
+    /\n\nFirst try .*partitionsConsumedConcurrently.* handlers .*wait.*\nWeights would take/,
+  )
+})
+
+test('gives no advice until the group has noticed added partitions, and calls their lag unknown', async () => {
+  growing([...skewed, 1, 1], undefined, undefined, { sizes: { t: 6 }, lags: [0, 0, 0, 0, null, null] })
+  const text = await watch()
+  expect(text).toContain('\nLag         unknown in 2 partitions without a committed offset\n')
+  expect(text).toMatch(/\n\nNo advice yet: .*new partitions \(t-4, t-5\).*\n$/)
+})
+
+test('gives no advice if a topic grows during the sample', async () => {
+  const sizes = { t: 4 }
+  const broker = growing([...skewed, 100], undefined, undefined, { sizes })
+  const { listOffsets } = broker
+  let requests = 0
+  broker.listOffsets = request => {
+    if (++requests === 6) sizes.t = 5
+    return listOffsets(request)
+  }
+  expect((await inspectJson('--load --seconds 1')).load).toMatchObject({
+    finding: 'grown',
+    added: ['t-4'],
+    advice: null,
+  })
+})
+
+test('a pod that is behind at an ordinary rate is called slow, with the remedies', async () => {
+  growing(even(4, 100), undefined, undefined, { lags: [0, 0, 50_000, 0] })
+  const text = await watch()
+  expect(text).toMatch(/\nb is 50000 records behind.* its records or the pod are slow/)
+  expect(text).toMatch(/partitionsConsumedConcurrently.*\n.*cooperativeStickyAssignor\({ weights: 'measured' }\)/)
+  expect(text).not.toContain('gain little')
+})
+
+test.each<[string, string, number[], (number | null)[]]>([
+  ['a lag of a few seconds', 'little', even(3, 100), [500, 0, 0]],
+  ['a lag on all members', 'little', even(3, 100), even(3, 5000)],
+  ['a lag beside unknown ones', 'little', even(3, 100), [5000, null, null]],
+  ['a lag that the traffic explains', 'weights', oneBusy, [5000, ...even(11, 0)]],
+  ['a lag of a quiet member, to which weights would add', 'slow', oneBusy, [0, 5000, ...even(10, 0)]],
+  ['a lag beside idle partitions without commits', 'slow', [50, 50, 50, 0, 0, 0], [5000, 0, 0, null, null, null]],
+])('%s: %s', (_, finding, t, lags) => {
+  expect(sampled({ t }, undefined, {}, 3, lags).finding).toBe(finding)
+})
+
+const measuring = { says: { load: { weights: null, isOverloaded: false, partitions: [] } } }
+
+test.each([
+  [skewed, []],
+  [even(4, 100), []],
+  [even(4, 100), [0, 0, 50_000, 0]],
+])('a group that measures gets no advice to set weights, with traffic %j and lags %j', async (records, lags) => {
+  growing(records, undefined, undefined, { each: measuring, lags })
+  const text = await watch()
+  expect(text).toMatch(/\nThe group measures its weights.*\n$/)
+  expect(text).not.toMatch(/weights: |Weights would/)
+  expect(text.includes('the pod are slow')).toBe(lags.length > 0)
 })
 
 test('gives no advice without all ends, or without members', async () => {

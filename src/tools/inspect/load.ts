@@ -6,8 +6,9 @@ import { partitionsOf } from '../../planner/input/numbered-group'
 import { namesOf } from '../../planner/partition-lists'
 import { readCoPartitioning } from '../../planner/sticky/co-partitioning'
 import type { PlanRequest, Weights } from '../../planner/types'
-import { maxOf } from '../../support/lists'
+import { maxOf, sumOf } from '../../support/lists'
 import { type Sample, sampleParts } from '../cluster/offsets'
+import { slowMembers } from './slow-members'
 
 /** Fewer records on the heaviest member leave its load uncertain by more than `worthwhile`. */
 const enoughRecords = 100
@@ -18,22 +19,29 @@ const busiestShown = 3
 export type Load = ReturnType<typeof loadOf>
 type Group = Pick<PlanRequest, 'topics' | 'members'>
 
-const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
+interface Situation {
+  /** By topic, the lag of each partition, or null if it is unknown. */
+  readonly lags: ReadonlyMap<string, readonly (number | null)[]>
+  /** The partitions that were added after the group's last rebalance. */
+  readonly unnoticed: readonly string[]
+  readonly isMeasured: boolean
+}
+
 const medianOf = (values: readonly number[]) => values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? 0
 
 /** How many standard deviations the highest of `count` equal things stays within, nearly always. */
 const chanceAmong = (count: number) => Math.sqrt(2 * Math.log(count)) + 1.5
 
 /** @param group its members own what they have now */
-export function loadOf(group: Group, { seconds, records }: Sample) {
-  const recordsOf = (names: readonly string[]) => sum(names.map(name => sum(records.get(name) ?? [])))
+export function loadOf(group: Group, { seconds, records }: Sample, { lags, unnoticed, isMeasured }: Situation) {
+  const recordsOf = (names: readonly string[]) => sumOf(names.map(name => sumOf(records.get(name) ?? [])))
   const perSecond = (count: number) => Math.round((10 * count) / seconds) / 10
   const members = group.members
     .filter(({ topics }) => topics.some(topic => partitionsOf(group.topics, topic) > 0))
     .map(({ memberId, owned = [] }) => ({ memberId, names: namesOf(owned), count: recordsOf(namesOf(owned)) }))
     .sort((a, b) => b.count - a.count)
   const { count: heaviest = 0, names: heaviestNames = [] } = members[0] ?? {}
-  const mean = sum(members.map(({ count }) => count)) / (members.length || 1)
+  const mean = sumOf(members.map(({ count }) => count)) / (members.length || 1)
 
   // A plan without hand-overs is the one in which a deploy with these weights ends.
   const weights = weightsOf(group, name => recordsOf([name]))
@@ -45,8 +53,17 @@ export function loadOf(group: Group, { seconds, records }: Sample) {
   const largest = largestUnit(group, recordsOf)
   const isLimit = (load: number) => largest.count > mean && largest.count > (1 - worthwhile) * load
 
+  const lagOf = new Map([...lags].flatMap(([topic, all]) => all.map((lag, id) => [nameOf(topic, id), lag])))
+  const flowOf = (name: string) => ({ perSecond: recordsOf([name]) / seconds, lag: lagOf.get(name) ?? null })
+  const slow = slowMembers(members.map(({ memberId, names }) => ({ memberId, flows: names.map(flowOf) })))
+  const added = [...unnoticed, ...[...records.keys()].filter(name => !exists(group, name))]
+
   function find() {
+    if (added.length > 0) return 'grown'
     if (heaviest < enoughRecords) return 'too-few'
+    // Weights that count records would give a slow member as much as the others, or more.
+    if (slow.length > 0) return 'slow'
+    if (isMeasured) return 'measured'
     if (mean > (1 - worthwhile) * heaviest) return 'little'
     const noise = Math.max(Math.sqrt(heaviest), unsteadiness(records, heaviestNames, members.length))
     if (heaviest - mean < chanceAmong(members.length) * noise) return 'too-few'
@@ -72,8 +89,15 @@ export function loadOf(group: Group, { seconds, records }: Sample) {
         .flatMap(({ partition, count }) => (count > 0 ? { partition, perSecond: perSecond(count) } : [])),
     })),
     meanPerSecond: perSecond(mean),
-    /** Weights help; they would gain little; one partition is the limit; or the sample cannot tell. */
+    /**
+     * Weights help; they would gain little; one partition is the limit; the sample cannot tell; a topic has grown; a
+     * member is slow; or the group measures its weights itself.
+     */
     finding,
+    /** The new partitions that the group has not noticed, or that appeared during the sample. */
+    added,
+    /** The members that are behind at an ordinary rate. */
+    slow,
     /** The partition, or the co-partitioned ones, below whose load no assignment gets, if that is what limits it. */
     limit:
       finding === 'one-partition' || (helps && isLimit(after))
@@ -83,7 +107,7 @@ export function loadOf(group: Group, { seconds, records }: Sample) {
       ? {
           weights,
           option: `weights: ${literal(weights)}`,
-          /** The topics without any record. Their weights can heap them on one member. */
+          /** The topics without any record. Their weights are too low if they are busy at other times. */
           idleTopics: topicsOf(group).filter(topic => !busyTopics.has(topic)),
           moves: planned.report.moved,
           heaviestPerSecond: perSecond(after),
@@ -95,11 +119,16 @@ export function loadOf(group: Group, { seconds, records }: Sample) {
 /** The standard deviation of a member's records above the mean, as estimated from the parts of the sample. */
 function unsteadiness(records: Sample['records'], names: readonly string[], members: number): number {
   const excess = Array.from({ length: sampleParts }, (_, part) => {
-    const within = (some: readonly string[]) => sum(some.map(name => records.get(name)?.[part] ?? 0))
+    const within = (some: readonly string[]) => sumOf(some.map(name => records.get(name)?.[part] ?? 0))
     return within(names) - within([...records.keys()]) / members
   })
-  const mean = sum(excess) / sampleParts
-  return Math.sqrt((sum(excess.map(each => (each - mean) ** 2)) * sampleParts) / (sampleParts - 1))
+  const mean = sumOf(excess) / sampleParts
+  return Math.sqrt((sumOf(excess.map(each => (each - mean) ** 2)) * sampleParts) / (sampleParts - 1))
+}
+
+function exists({ topics }: Group, name: string): boolean {
+  const dash = name.lastIndexOf('-')
+  return Number(name.slice(dash + 1)) < partitionsOf(topics, name.slice(0, dash))
 }
 
 const topicsOf = ({ topics, members }: Group) =>
@@ -119,8 +148,8 @@ function largestUnit(group: Group, recordsOf: (names: readonly string[]) => numb
 }
 
 /**
- * A typical partition weighs 1. A partition gets a weight of its own only if it differs from those of its topic by more
- * than chance, and by more than a tenth. That keeps the option short, and the same from one sample to the next.
+ * A typical busy partition weighs 1. A partition gets a weight of its own only if it differs from those of its topic by
+ * more than chance, and by more than a tenth. That keeps the option short, and the same from one sample to the next.
  */
 function weightsOf(group: Group, recordsOf: (name: string) => number): Weights {
   const topics = topicsOf(group).map(topic => {
@@ -130,10 +159,11 @@ function weightsOf(group: Group, recordsOf: (name: string) => number): Weights {
     const standsOut = (count: number) => Math.abs(count - median) > Math.max(margin(count), worthwhile * median)
     const rest = counts.filter(count => !standsOut(count))
     const own = [...counts.entries()].filter(([, count]) => standsOut(count))
-    return { topic, own, rest, usual: sum(rest) / rest.length }
+    return { topic, own, rest, usual: sumOf(rest) / rest.length }
   })
+  const all = topics.flatMap(({ own, rest, usual }) => [...own.map(([, count]) => count), ...rest.map(() => usual)])
+  const unit = medianOf(all.filter(count => count >= 1)) || 1
   // A weight has to be positive, so an idle partition counts as if it had one record.
-  const unit = Math.max(1, medianOf(topics.flatMap(({ rest, usual }) => rest.map(() => usual))))
   const weigh = (count: number) => Number((Math.max(1, count) / unit).toPrecision(2))
   return Object.fromEntries(
     topics.flatMap(({ topic, own, usual }): [string, Weights[string]][] => {
@@ -146,7 +176,7 @@ function weightsOf(group: Group, recordsOf: (name: string) => number): Weights {
 }
 
 /** Formats weights as JavaScript. Kafka allows no quotes in a topic's name. */
-function literal(value: unknown): string {
+export function literal(value: unknown): string {
   if (typeof value === 'number') return String(value)
   const keyOf = (key: string) =>
     key === '__proto__' ? `['${key}']` : /^([a-z_]\w*|0|[1-9]\d{0,8})$/i.test(key) ? key : `'${key}'`

@@ -36,7 +36,7 @@ node-1
   Subscribes  audit, orders
   Assigned    4: audit 0 · orders 0-2
   Before      7: audit 0-1 · orders 0-4; generation 7, released when it last joined
-  Lag         12 records; 2 partitions without a committed offset
+  Lag         unknown in 2 partitions without a committed offset; 12 records in the others
 
 node-2
   Client      client-node-2 at 10.0.0.1
@@ -48,7 +48,7 @@ node-2
 Balance     2 to 4 partitions per member, which is not optimal: 2 moves would give 3 to 4 partitions
 Unassigned  1: audit 1
 Unreadable  evil\\u{1b}[2J
-Lag         54 records; 2 partitions without a committed offset
+Lag         unknown in 2 partitions without a committed offset; 54 records in the others
 Behind      audit-1: 6 records
 Behind      audit-2: 6 records, on node-2
 Behind      orders-1: 6 records, on node-1

@@ -4,6 +4,7 @@ import { partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../plan
 import { topicsTogether } from '../../planner/sticky/co-partitioning'
 import type { PartitionList, Weights } from '../../planner/types'
 import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
+import { list } from '../../report/log-lines'
 import { maxOf, minOf } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
@@ -38,6 +39,10 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
   const notes = [...group.notes, ...notesOn(group)]
   if (members.some(({ handOver }) => handOver)) notes.push('a hand-over is under way, so the balance is not final')
   for (const note of verdict ? notesOnUnassigned(verdict) : []) notes.push(note)
+  const isMeasured = isMeasuredIn(group)
+  const lacking = group.members.flatMap(({ memberId, claims }) => (isMeasured && !claims.load ? memberId : []))
+  if (lacking.length > 0)
+    notes.push(`weights: 'measured' is missing on ${list(lacking)}. The group measures only while its leader has it`)
   const lag = sumOfLags(Object.entries(topics).map(([topic, count]) => (count > 0 ? lags.get(topic) : [])))
   const weights = group.weights ?? null
   const leader = stockLeaderOf(group)
@@ -47,6 +52,8 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
     protocol,
     topics,
     weights,
+    /** Whether the group has `weights: 'measured'`. Its `weights` are then null until it has found some. */
+    isMeasured,
     /** The topics that the members' option of this name keeps together. */
     coPartitioned: coPartitionedIn({ topics: group.specs, members: readersOf(group) }),
     /** In a stock group, a member whose order of topics gives the current assignment. */
@@ -58,6 +65,11 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
     notes,
   }
 }
+
+/** Of the members that do not measure, only a leader is told the weights, and those are then its own. */
+const isMeasuredIn = ({ members }: LiveGroup) =>
+  members.some(({ claims }) => claims.load) &&
+  members.every(({ claims, assignment }) => claims.load || assignment.extension?.weights === undefined)
 
 const maxBehind = 5
 
@@ -72,7 +84,10 @@ function furthestBehind({ lags, members }: LiveGroup) {
     .map(each => ({ ...each, memberId: members.find(owns(each.topic, each.partition))?.memberId ?? null }))
 }
 
-function memberReport({ metadata, subscription, claims, assignment, ...ids }: LiveMember, { state, lags }: LiveGroup) {
+function memberReport(
+  { metadata, subscription, claims, assignment, ...ids }: LiveMember,
+  { state, lags, weights }: LiveGroup,
+) {
   const held = claims.owned.length > 0
   const claimed = partitionsByTopic(held ? claims.owned : claims.released)
   const { waiting, incoming = [] } = assignment.extension ?? {}
@@ -91,6 +106,8 @@ function memberReport({ metadata, subscription, claims, assignment, ...ids }: Li
      */
     claimed: { partitions: claimed, generation: claims.generation, held },
     assigned: partitionsByTopic(assignment.partitions),
+    /** The sum of the weights of `assigned`. Null unless the group has readable weights. */
+    load: weights && weights !== 'unknown' ? weightOfAll(weights, assignment.partitions) : null,
     /** The version of the member's application, if it runs this package and has one. */
     version: claims.version ?? null,
     /** The member's part in a hand-over, as of the last rebalance. */

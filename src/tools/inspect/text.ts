@@ -4,6 +4,7 @@ import { maxOf } from '../../support/lists'
 import { printable } from '../../support/printable'
 import { unreadReason } from '../kafkajs-round-robin'
 import { deployLines } from './deploy-text'
+import { literal } from './load'
 import { loadLines, short } from './load-text'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { Surplus } from './surplus'
@@ -37,7 +38,7 @@ function groupLines(group: GroupReport): string[] {
   return [
     `Group ${groupId}: ${[state, protocol, counted(members.length, 'member'), size].filter(Boolean).join(', ')}`,
     '',
-    ...members.flatMap(member => [member.memberId, ...fields(memberFields(member, verdict !== null), '  '), '']),
+    ...members.flatMap(member => [member.memberId, ...fields(memberFields(member, group), '  '), '']),
     ...fields({
       ...(verdict && verdictFields(verdict, group)),
       Lag: lagText(lag),
@@ -47,14 +48,14 @@ function groupLines(group: GroupReport): string[] {
   ]
 }
 
-function memberFields(member: MemberReport, isStable: boolean) {
+function memberFields(member: MemberReport, { verdict, isMeasured }: GroupReport) {
   const { instanceId, clientId, host, subscription, unreadable, claimed, assigned, handOver, incoming } = member
   const { topics, rackId } = subscription
   const identity = {
     Client: `${clientId} at ${host.replace(/^\//, '')}`,
     Instance: instanceId && `${instanceId}, a static member`,
   }
-  if (!isStable) return identity
+  if (!verdict) return identity
   const effect = unreadable?.startsWith('extension')
     ? 'the extension is ignored'
     : 'the member is treated as owning nothing'
@@ -67,6 +68,7 @@ function memberFields(member: MemberReport, isStable: boolean) {
     Subscribes: `${topics.join(', ') || 'nothing'}${rackId ? ` (rack ${rackId})` : ''}`,
     Unreadable: unreadable && `${unreadable}; ${effect}`,
     Assigned: countAndList(assigned),
+    Load: member.load !== null && `${short(member.load)}, by ${isMeasured ? 'measured ' : ''}weights`,
     'Hand-over': handOver && handOverTexts[handOver],
     Incoming: sizeOf(incoming) > 0 && countAndList(incoming),
     Before: hasChanged && `${before}; ${generation}, ${claimed.held ? 'held' : 'released'} when it last joined`,
@@ -105,14 +107,17 @@ function judgementOf({ best, movesToBest, weight, unevenTopics, evensTopics, opt
 const weightText = ({ heaviest, mean }: { heaviest: number; mean: number }) =>
   `the heaviest member has ${short(heaviest)}, and the mean is ${short(mean)}`
 
+const noMeasuredWeights = 'no weights, as no rebalance has found a partition that stands out'
+
 const behindText = ({ topic, partition, records, memberId }: GroupReport['behind'][number]) =>
   `${topic}-${partition}: ${counted(records, 'record')}${memberId === null ? '' : `, on ${memberId}`}`
 
-function verdictFields(verdict: Verdict, { members, protocol }: GroupReport) {
+function verdictFields(verdict: Verdict, { members, protocol, weights, isMeasured }: GroupReport) {
   const { balance, unevenTopics, unassigned, assignedTwice, stray, weight } = verdict
   return {
     Balance: `${range(balance)} per member, ${judgementOf(verdict)}`,
     Weights: weight && weightText(weight),
+    Measured: isMeasured && weights !== 'unknown' && (weights ? literal(weights) : noMeasuredWeights),
     Idle: surplusText(verdict.surplus),
     Uneven: unevenTopics.map(shares => `topic ${shares.topic}: ${range(shares)} per member`),
     Unassigned: countAndList(unassigned),
@@ -181,7 +186,9 @@ const range = ({ min, max }: { min: number; max: number }) =>
 function lagText(lag: GroupReport['lag']): string {
   if (!lag) return 'unknown'
   const { records, partitionsWithoutCommit: without } = lag
-  return `${counted(records, 'record')}${without === 0 ? '' : `; ${counted(without, 'partition')} without a committed offset`}`
+  if (without === 0) return counted(records, 'record')
+  const others = records > 0 ? `; ${counted(records, 'record')} in the others` : ''
+  return `unknown in ${counted(without, 'partition')} without a committed offset${others}`
 }
 
 const countAndList = (partitions: PartitionsByTopic) =>

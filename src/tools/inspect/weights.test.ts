@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { fakeCluster, groupOf, inspect, inspectJson } from '../testing/fake-broker'
+import { type FakeMember, fakeCluster, groupOf, inspect, inspectJson } from '../testing/fake-broker'
 import { fileWith } from '../testing/files'
 import { run } from '../testing/run'
 
@@ -44,4 +44,50 @@ test.each(['', '{"t":0}'])('with the unreadable weights "%s", it neither judges 
   expect(stdout).not.toContain('Uneven')
   for (const flag of ['--add 1', '--deploy', '--deploy --strategy range'])
     expect((await inspectJson(flag)).error?.code).toBe('STICKY_ERR_UNKNOWN_WEIGHTS')
+})
+
+const measuring = { says: { load: { weights: '{"t":{"0":3}}', isOverloaded: false, partitions: [] } } }
+const told = { told: { weights: JSON.stringify(weights) } }
+const [heavy, light] = [has([0], []), has([1, 2, 3], [0, 1, 2, 3])]
+
+function measured(a: FakeMember = { ...measuring, ...told }, b = a) {
+  fakeCluster({ t: 4, u: 4 }, groupOf({ a: { ...heavy, ...a }, b: { ...light, ...b } }))
+}
+
+test('shows measured weights as the leader has last stated them, and each member’s load', async () => {
+  measured()
+  const { stdout } = await inspect()
+  expect(stdout).toContain('the mean is 8.5\nMeasured    { t: { 0: 10 } }\n')
+  expect(stdout.match(/(?<=^ {2}Load +)\d.*/gm)).toEqual(['10, by measured weights', '7, by measured weights'])
+  expect((await inspectJson()).group).toMatchObject({ weights, isMeasured: true, notes: [] })
+})
+
+test('a group that measures is called so before it has weights', async () => {
+  measured(measuring)
+  expect((await inspect()).stdout).toMatch(/^Measured +no weights/m)
+})
+
+test('the weights of a leader without the option are not called measured', async () => {
+  measured({ ...measuring, ...told }, told)
+  const { stdout } = await inspect()
+  expect(stdout).toContain('  Load        10, by weights\n')
+  expect(stdout).not.toMatch(/measured/i)
+})
+
+test('names the members that do not measure, as one of them may lead', async () => {
+  measured(measuring, {})
+  expect((await inspectJson()).group!.notes).toEqual([expect.stringMatching(/'measured' is missing on b\b.*leader/)])
+})
+
+test.each(['current', 'joined'])('measured weights are predicted with and saved, from %s claims', async claims => {
+  const says = { ...measuring.says, version: 'v1' }
+  measured({ says, ...told, claimed: heavy.assigned }, { says, ...told, claimed: light.assigned })
+  const file = fileWith('')
+  const { whatIf, deploy } = await inspectJson(`--claims ${claims} --add 1 --deploy --save ${file}`)
+  expect(whatIf!.members[0]).toMatchObject({ after: { t: [0] }, gains: {} })
+  expect(deploy!.handOver.moved).toEqual({ min: 8, max: 8 })
+  expect(JSON.parse((await run(`plan ${file}`)).stdout)).toMatchObject({ moved: 0, load: { heaviest: 10 } })
+  expect(JSON.parse((await run(`inspect --replay ${file} --add 1 --format json`)).stdout).whatIf.members).toEqual(
+    whatIf!.members,
+  )
 })
