@@ -1,5 +1,6 @@
 // A group is planned with its leader's weights. The leader states them in its own assignment, where DescribeGroups shows
-// them, and in those of a few members that measure. In all subscriptions, they would fill the group's record in __consumer_offsets once for each member.
+// them, and in those of a few members that measure. In all subscriptions, they would fill the group's record in
+// __consumer_offsets once for each member.
 
 import { unusedWeights, weightsProblem } from '../planner/input/weights'
 import type { Weights } from '../planner/types'
@@ -44,12 +45,8 @@ export function warnOfUnusedWeights(
   subscribed: ReadonlyMap<string, { readonly length: number } | null>,
   weights: Weights = {},
 ): void {
-  const topics = list(unusedWeights(new Set(subscribed.keys()), weights))
-  const lacking = Object.entries(weights).flatMap(([topic, stated]) => {
-    const count = subscribed.get(topic)?.length ?? Infinity
-    return Object.keys(stated).flatMap(id => (Number(id) >= count ? `${topic}-${id}` : []))
-  })
-  const partitions = list(lacking)
+  const unused = unusedWeights(new Map([...subscribed].map(([topic, all]) => [topic, all?.length ?? 0])), weights)
+  const [topics, partitions] = [list(unused.topics), list(unused.partitions)]
   const problems = [
     topics && `topics that no member subscribes to (${topics}); check their spelling`,
     partitions && `partitions that do not exist (${partitions}); a topic's numbers begin at 0`,

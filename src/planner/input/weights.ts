@@ -45,8 +45,13 @@ const weightIn = (stated: Weights[string], id: number) =>
 export const weightOf = (weights: Weights | undefined, topic: string, id: number): number =>
   weightIn(statedFor(weights, topic), id)
 
-export const unusedWeights = (subscribed: ReadonlySet<string>, weights: Weights = {}): string[] =>
-  Object.keys(weights).filter(topic => !subscribed.has(topic))
+/** What `weights` names in vain. `sizes` has the subscribed topics, with 0 partitions for one that does not exist. */
+export function unusedWeights(sizes: ReadonlyMap<string, number>, weights: Weights = {}) {
+  const partitions = Object.entries(weights).flatMap(([topic, stated]) =>
+    Object.keys(stated).flatMap(id => (Number(id) >= (sizes.get(topic) || Infinity) ? `${topic}-${id}` : [])),
+  )
+  return { topics: Object.keys(weights).filter(topic => !sizes.has(topic)), partitions }
+}
 
 /** Returns each partition's weight, or undefined if `weights` names no topic. */
 export function* readWeights({ topics, start }: NumberedGroup, weights: Weights = {}): Work<Float64Array | undefined> {

@@ -1,4 +1,3 @@
-import { nameOf } from '../../cluster/by-topic'
 import { partitionsOf } from '../../planner/input/numbered-group'
 import { unusedWeights } from '../../planner/input/weights'
 import { partitionsByTopic, sizeOf } from '../../planner/partition-lists'
@@ -51,9 +50,6 @@ export function responseTo(request: DryRunRequest, leftBy?: (partition: string) 
 function unusedIn({ topics, members, weights }: DryRunRequest): string[] {
   if (!weights) return []
   const subscribed = new Set(members.flatMap(member => member.topics))
-  const lacking = Object.entries(weights).flatMap(([topic, stated]) => {
-    const count = (subscribed.has(topic) && partitionsOf(topics, topic)) || Infinity
-    return Object.keys(stated).flatMap(id => (Number(id) >= count ? nameOf(topic, Number(id)) : []))
-  })
-  return [...unusedWeights(subscribed, weights), ...lacking]
+  const unused = unusedWeights(new Map([...subscribed].map(topic => [topic, partitionsOf(topics, topic)])), weights)
+  return [...unused.topics, ...unused.partitions]
 }
