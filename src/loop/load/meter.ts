@@ -36,7 +36,7 @@ export class Meter {
   /** It counts offsets, because the log's end also grows by markers, and by records that no handler gets. */
   handled(offsets: number, ms: number): void {
     const decay = decayOver(now() - this.handledAt)
-    this.offsets = this.offsets * decay + offsets
+    this.offsets = this.offsets * decay + Math.max(0, offsets)
     this.handlerMs = this.handlerMs * decay + ms
     this.handledAt = now()
   }
@@ -49,7 +49,8 @@ export class Meter {
   read(isBehind: boolean): Pick<PartitionLoad, 'share' | 'grain'> | null {
     const until = isBehind ? this.seenAt : now()
     if (!this.since || now() - this.since < reportAfterMs || until - this.since < measuringMs / 2) return null
-    if (this.offsets === 0) return this.perMs > 0 ? null : { share: 0, grain: 0 }
+    // Without a record that was handled lately, there is no time for one.
+    if (this.offsets < 0.01) return this.perMs > 0 ? null : { share: 0, grain: 0 }
     const recordMs = this.handlerMs / this.offsets
     const unseen = decayOver(until - this.since)
     return {
