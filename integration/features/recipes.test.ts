@@ -74,16 +74,20 @@ test('a seek to the end in onPartitionsAssigned skips the backlog', async () => 
   expect(handled).toEqual(['new'])
 })
 
-test('a batch that is handled in parallel is committed only when all its records have succeeded', async () => {
+test('a batch that is handled in parallel is retried only when all its records have ended, and then committed', async () => {
   const { handled, send, consumerWith, start, committed } = await topicFor('parallel')
   await send('fails once', 'b', 'c')
   let attempts = 0
   async function handle({ value }: KafkaMessage) {
     if (String(value) === 'fails once' && attempts++ === 0) throw new Error('the database is away')
+    // The first attempt of this record outlasts the back-off before a retry.
+    if (String(value) === 'c' && attempts === 1) await sleep(2000)
     handled.push(String(value))
   }
   async function eachBatch({ batch, resolveOffset }: EachBatchPayload) {
-    await Promise.all(batch.messages.map(handle))
+    // Promise.all() would end the call at the first error, while the other records still run.
+    const results = await Promise.allSettled(batch.messages.map(handle))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
     resolveOffset(batch.lastOffset())
   }
   await start(consumerWith(cooperativeStickyAssignor()), { eachBatch })
@@ -91,30 +95,36 @@ test('a batch that is handled in parallel is committed only when all its records
   expect(handled).toEqual(['b', 'c', 'fails once', 'b', 'c'])
 })
 
-test('a record that keeps failing goes to the dead-letter topic, and the next one is handled', async () => {
+test("an invalid record goes to the dead-letter topic, and a good one waits for a database's outage", async () => {
   const { handled, send, consumerWith, start, committed } = await topicFor('set-aside')
   const deadLetters = await topicFor('dead-letters')
   const deadLetterTopic = deadLetters.topic
-  const handle = async ({ value }: KafkaMessage) => void handled.push(JSON.parse(String(value)))
+  class InvalidRecordError extends Error {}
+  let outageEndsAt: number | undefined
+  async function handle({ value }: KafkaMessage) {
+    if (Date.now() < (outageEndsAt ??= Date.now() + 1500)) throw new Error('the database is away')
+    if (String(value) === 'invalid') throw new InvalidRecordError()
+    handled.push(String(value))
+  }
   const logger = { error: jest.fn() }
   async function eachMessage({ message }: EachMessagePayload) {
-    for (let attempt = 1; attempt <= 3; attempt++) {
-      try {
-        return await handle(message)
-      } catch (error) {
-        logger.error(error)
-        await sleep(300)
-      }
+    try {
+      await handle(message)
+    } catch (error) {
+      if (!(error instanceof InvalidRecordError)) throw error // or an outage diverts good records
+      logger.error(error)
+      const { key, value, headers = {} } = message
+      await producer.send({ topic: deadLetterTopic, messages: [{ key, value, headers }] })
     }
-    const { key, value, headers = {} } = message
-    await producer.send({ topic: deadLetterTopic, messages: [{ key, value, headers }] })
   }
-  await send('"first"', 'no JSON', '"last"')
+  await send('first', 'invalid', 'last')
   await start(consumerWith(cooperativeStickyAssignor()), { eachMessage })
   await deadLetters.start(deadLetters.consumerWith(cooperativeStickyAssignor()))
-  await Promise.all([committed('3'), deadLetters.committed('1')])
-  expect([handled, deadLetters.handled]).toEqual([['first', 'last'], ['no JSON']])
-  expect(logger.error).toHaveBeenCalledTimes(3)
+  await committed('3')
+  expect(handled).toEqual(['first', 'last'])
+  await deadLetters.committed('1')
+  expect(deadLetters.handled).toEqual(['invalid'])
+  expect(logger.error).toHaveBeenCalledTimes(1)
 })
 
 test('a job that outlasts the session after disconnect() runs once, if a timer calls heartbeat()', async () => {
