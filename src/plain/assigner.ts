@@ -1,4 +1,5 @@
 import { type Assignment, createAssignment } from '../assignment/assignment'
+import { logIfTooLarge } from '../assignment/group-size'
 import type { GroupPlan } from '../assignment/leader'
 import { type JoinedRound, keepAssignment, readAssignment, rememberAndLogPlan } from '../assignment/round-end'
 import { holdsPartitions, strategyOf, toBuffer } from '../assignment/subscription'
@@ -197,7 +198,11 @@ export class PlainAssigner {
     const { joined, plan } = this
     // The plan is cleared before the request, so that it is not reported with a later round if this SyncGroup fails.
     this.plan = null
-    const response = await this.rounds.sync(coordinator, request)
+    const response = await this.rounds.sync(coordinator, request).catch(error => {
+      // kafkajs crashes at the first such error.
+      logIfTooLarge(error, 1, this.assignment.reporter)
+      throw error
+    })
     const told = readAssignment(this.assignment, response.memberAssignment)
     // Several of kafkajs' fetchers can join the same generation, which is only one rebalance to report.
     if (!this.member.confirm(joined, told.assigned)) this.endRound(joined, plan, told)

@@ -1,5 +1,6 @@
+import { logIfTooLarge } from '../../assignment/group-size'
 import { adviceFor } from '../../assignment/subscription'
-import { isInconsistentProtocol, typeOf } from '../../cluster/failures'
+import { isInconsistentProtocol } from '../../cluster/failures'
 import { describeError } from '../../support/errors'
 import type { Group } from './group'
 
@@ -21,13 +22,7 @@ export async function logFailedJoin(
       { groupProtocol, memberProtocols },
       `The group uses the protocol ${groupProtocol}, and this member offers ${memberProtocols}: ${adviceFor(groupProtocol)}; retrying`,
     )
-  } else if (typeOf(error) === 'UNKNOWN')
-    reporter.error(
-      'group-too-large',
-      { failures },
-      'The coordinator cannot store the group. Its record is probably larger than max.message.bytes of the topic __consumer_offsets: raise that; retrying',
-    )
-  else
+  } else if (!logIfTooLarge(error, failures, reporter))
     reporter.warn(
       'coordinator-unreachable',
       { failures, error: describeError(error) },
