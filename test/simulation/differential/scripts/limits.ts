@@ -50,7 +50,7 @@ const loads =
 
 /** A shutdown sets a flag, after which the handler calls `atFlag` instead of storing its record. */
 const stopsWithFlag =
-  (atFlag: () => unknown, lost: Expected): Script =>
+  (atFlag: () => unknown, lost: Expected, isAfterHandOver = false): Script =>
   async testbed => {
     const sim = testbed({ partitions: 2 })
     const stored = new Set<string>()
@@ -62,8 +62,9 @@ const stopsWithFlag =
       { assignor: { version: '1' } },
     )
     await sleep(5000)
+    if (isAfterHandOver) await old.assignor?.handOver()
     isShuttingDown = true
-    await stopAll([old], 0)
+    await (isAfterHandOver ? old.consumer.disconnect() : stopAll([old], 0))
     await sim.start({ eachMessage: store })
     endTraffic()
     await sleep(10_000)
@@ -78,6 +79,11 @@ export default {
 
   // The ceiling is the records that arrive during the 8 s of handOver(), and a second more.
   'limits: a handler that returns early in a shutdown loses records': stopsWithFlag(() => {}, worseThanStock(90)),
+  'limits: it loses no more than with stock if the flag is set after handOver()': stopsWithFlag(
+    () => {},
+    atMost(1),
+    true,
+  ),
   'limits: a handler that throws in a shutdown loses nothing': stopsWithFlag(() => fail('shutting down'), 0),
 
   // At most one call fails for each that succeeds.

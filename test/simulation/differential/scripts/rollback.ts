@@ -54,7 +54,17 @@ const rollsBack =
     sim.expect({ crashes: 0, members: 3, duplicates: deploys === 1 ? some : 0 })
   }
 
+/** The rollback removes `partitionAssigners`, and leaves the assignor in the code for its probe. */
+const keepsProbe: Script = async testbed => {
+  const sim = testbed({ records: 1 })
+  const unused = sim.modules.plugin.cooperativeStickyAssignor()
+  await startStock(sim).start()
+  sim.check('readyMs', await sim.until(() => unused.status().ready), Number.POSITIVE_INFINITY)
+  sim.expect({ handled: 1 })
+}
+
 export default {
+  'rollback: a probe on status().ready never passes, although the stock pod consumes': withoutStock(keepsProbe),
   'rollback: with an eager assignor added first, no record is lost or repeated': withoutStock(rollsBack(2)),
   'rollback: in one deploy, records can be repeated, but none is lost': withoutStock(rollsBack(1)),
 } satisfies Scripts
