@@ -32,7 +32,7 @@ export const allSides: Record<string, Side> = {
   ours: { title: 'this package', client: () => 'ours' },
   // Shows what the commit after each batch costs. The other clients, when tuned, commit only every 5 s.
   'ours-no-commits': { title: 'this package, no commits', client: () => 'ours', run: { autoCommit: false } },
-  // The options that docs/recipes.md advises for less CPU at low traffic.
+  // The options that docs/recipes.md advises for fewer requests at low traffic.
   'ours-min-bytes': {
     title: 'this package, `minBytes`',
     client: () => 'ours',

@@ -116,7 +116,7 @@ runMain(async () => {
     await measure(page)
   await browser.close()
   const cells = [...rows].map(([name, figures]) => [name, ...figures])
-  console.log(`${table(['CPU time, ms', 'this checkout', ...values.module], cells)}\n`)
+  console.log(`${table(['CPU time, ms', 'this package', ...values.module], cells)}\n`)
   console.log(origin('bench:tools', process.argv.slice(2)))
   return 0
 })
