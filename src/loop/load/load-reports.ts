@@ -13,7 +13,7 @@ const minRise = 1.15
 const certainty = 2
 const checkEveryMs = 5000
 /** For how long a member reports nothing after the coordinator has failed twice to store the group. */
-export const silentMs = 3_600_000
+const silentMs = 3_600_000
 
 /** A member's part in `weights: 'measured'`: it reports its load when it joins, and joins if that is too much. */
 export class LoadReports {

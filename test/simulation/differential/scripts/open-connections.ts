@@ -67,7 +67,8 @@ const kafkajsLoopRound =
   (disturb: (sim: Testbed, leader: Service) => unknown): Script =>
   async testbed => {
     const sim = testbed({ partitions: 6 })
-    const options = { assignor: { keepKafkaJSLoop: true }, maxWaitTimeInMs: 500 }
+    // With kafkajs' default, members notice a round up to 3 s apart, by chance.
+    const options = { assignor: { keepKafkaJSLoop: true }, maxWaitTimeInMs: 500, heartbeatInterval: 500 }
     const leader = await sim.start({}, { ...options, client: { sasl } })
     await sim.start({}, options)
     await sleep(10_000)
