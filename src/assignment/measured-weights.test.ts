@@ -49,6 +49,15 @@ test('what a few slow records may have caused counts only if a member is overloa
   expect(weigh(groupOf(shares, { grain: 0.02, isOverloaded: true })).loadChanged).toEqual(['t-0'])
 })
 
+test("an overloaded member's partitions count together", () => {
+  const shares = sharesWith({ 0: 0.3, 1: 0.3, 2: 0.3, 3: 0.3 }, 0.15)
+  expect(weigh(groupOf(shares))).toEqual(unchanged())
+  expect(weigh(groupOf(shares, { isOverloaded: true, grain: 0.02 }))).toEqual(unchanged())
+  expect(weigh(groupOf(shares, { isOverloaded: true })).weights).toEqual({
+    t: { 0: 1.5, 1: 1.5, 2: 1.5, 3: 1.5, default: 0.75 },
+  })
+})
+
 test.each([
   ['lacks the option', { load: undefined }],
   ['has missed a round', { lastGeneration: 3 }],

@@ -41,16 +41,19 @@ export function weightsByLoad(reporter: Pick<Reporter, 'warnOnce'>, { topics, me
   const total = sumOf(all.map(({ expected }) => expected))
   const limit = Math.max(minError, (maxError * total) / members.length)
   const together = readCoPartitioning({ topics, members })
-  const units = [...groupBy(all, ({ topic, id }) => nameOf(together.get(topic)?.[0] ?? topic, id))]
-  const loadChanged = units
-    .map(([name, unit]) => ({ name, error: Math.abs(sumOf(unit.map(each => each.share - each.expected))), unit }))
-    .filter(({ error, unit }) => error > Math.max(limit, noiseOf(unit)))
-    .sort((a, b) => b.error - a.error)
-    .map(({ name }) => name)
+  const isOff = (some: readonly Figure[], noise = noiseOf(some)) => Math.abs(errorOf(some)) > Math.max(limit, noise)
+  const unitOf = ({ topic, id }: Figure) => nameOf(together.get(topic)?.[0] ?? topic, id)
+  const units = [...groupBy(all, unitOf).values()]
+  let off = units.filter(unit => isOff(unit))
+  // An overloaded member may have no single partition that stands out.
+  if (off.length === 0) off = overloadedIn(members, all).flatMap(({ own, noise }) => (isOff(own, noise) ? [own] : []))
+  const worstFirst = off.flat().sort((a, b) => Math.abs(errorOf([b])) - Math.abs(errorOf([a])))
+  const loadChanged = [...new Set(worstFirst.map(unitOf))]
   if (loadChanged.length === 0) return { weights: last, loadChanged }
   // A third of the limit leaves a margin, so that the next round finds these weights right.
+  const margins = new Map([...units, ...off].flatMap(some => some.map(each => [each, limit / 3 / some.length])))
   const isNear = (figure: Figure, share: number) =>
-    Math.abs(figure.share - share) <= Math.max(limit / 3 / (together.get(figure.topic)?.length ?? 1), noiseOf([figure]))
+    Math.abs(figure.share - share) <= Math.max(margins.get(figure)!, noiseOf([figure]))
   const weights = summarize(all, isNear)
   if (statementOf(weights) !== '') return { weights, loadChanged }
   // Weights that no member can keep would be gone in the next round.
@@ -98,7 +101,20 @@ function figuresOf({ topics, members }: MeasuredGroup, last: Weights): Figure[] 
     )
 }
 
-const noiseOf = (figures: readonly Figure[]) => certainty * Math.sqrt(sumOf(figures.map(({ variance }) => variance)))
+/** The partitions of each overloaded member, and how far their sum may be off by chance. */
+function overloadedIn(members: readonly Member[], all: readonly Figure[]) {
+  const byName = new Map(all.map(each => [nameOf(each.topic, each.id), each]))
+  return currentReports(members)
+    .filter(({ isOverloaded }) => isOverloaded)
+    .map(({ partitions }) => ({
+      own: partitions.flatMap(({ topic, id }) => byName.get(nameOf(topic, id)) ?? []),
+      noise: noiseOf(partitions.map(({ share, grain }) => ({ variance: share * grain }))),
+    }))
+}
+
+const errorOf = (figures: readonly Figure[]) => sumOf(figures.map(({ share, expected }) => share - expected))
+const noiseOf = (figures: readonly Pick<Figure, 'variance'>[]) =>
+  certainty * Math.sqrt(sumOf(figures.map(({ variance }) => variance)))
 const meanOf = (figures: readonly Figure[]) => sumOf(figures.map(({ share }) => share)) / figures.length
 
 /** Names the partitions that differ clearly from their topic's median. The others get their mean. */

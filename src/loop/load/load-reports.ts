@@ -11,6 +11,10 @@ const maxBusy = 0.8
 const minRise = 1.15
 /** Both must hold by so many standard deviations, or a few slow records would start rounds by chance. */
 const certainty = 2
+/** A member is full from when its handlers need all of their time, until they need less than this share. */
+const stillFull = 0.9
+/** The least time until it asks again, if a round has not helped. */
+const askAgainMs = 1_800_000
 const checkEveryMs = 5000
 /** For how long a member reports nothing after the coordinator has failed twice to store the group. */
 const silentMs = 3_600_000
@@ -20,8 +24,9 @@ export class LoadReports {
   /** A few members get the group's weights and repeat them, so that those outlive any one member. */
   private weights: string | null = null
   private isOverloaded = false
-  /** The lowest load since the last round. One that the leader has seen, and could not mend, starts no other round. */
+  /** The lowest load since the last round. The leader has seen that load, and could not mend it. */
   private lowest = 0
+  private fullSince = Number.POSITIVE_INFINITY
   private checkAt = 0
   private unstoredRounds = 0
   private silentUntil = 0
@@ -64,15 +69,24 @@ export class LoadReports {
     const { membership } = this
     if (!this.isOn || now() < this.checkAt || !membership.lastRound?.isCooperative) return
     this.checkAt = now() + checkEveryMs
-    const { atLeast, atMost } = this.busy
+    const { atLeast, mean, atMost } = this.busy
     this.lowest = Math.min(this.lowest, atMost)
-    if (now() - membership.syncedAt < measuringMs || atLeast <= Math.max(maxBusy, minRise * this.lowest)) return
+    if (mean > 1) this.fullSince = Math.min(this.fullSince, now())
+    else if (mean < stillFull) this.fullSince = Number.POSITIVE_INFINITY
+    if (now() - membership.syncedAt < measuringMs || atLeast <= maxBusy) return
+    if (atLeast <= minRise * this.lowest && now() < this.asksAt) return
     this.isOverloaded = true
     membership.rejoin('this member is overloaded')
   }
 
+  /** A full member falls ever further behind, and others may have got room. So it asks without a rise, ever more rarely. */
+  private get asksAt(): number {
+    const { syncedAt } = this.membership
+    return this.fullSince > syncedAt ? this.fullSince : syncedAt + askAgainMs + 2 * (syncedAt - this.fullSince)
+  }
+
   /** The share of the workers' time that is needed. One partition can fill its worker while others are idle. */
-  private get busy(): { atLeast: number; atMost: number } {
+  private get busy(): { atLeast: number; mean: number; atMost: number } {
     const { partitions, concurrency } = this.loads()
     const bound = (some: readonly PartitionLoad[], deviations: number) =>
       sumOf(some.map(({ share }) => share)) + deviations * Math.sqrt(sumOf(some.map(each => each.share * each.grain)))
@@ -81,6 +95,6 @@ export class LoadReports {
         partitions.map(each => bound([each], deviations)),
         bound(partitions, deviations) / concurrency,
       )
-    return { atLeast: highest(-certainty), atMost: highest(certainty) }
+    return { atLeast: highest(-certainty), mean: highest(0), atMost: highest(certainty) }
   }
 }

@@ -17,7 +17,8 @@ export interface ShopOptions {
   slow?: Record<number, number>
   /** Whether records come by chance, and not evenly. */
   isRandom?: boolean
-  inBatches?: boolean
+  /** An `eachBatch` takes at most so many records of a batch. Without this, the handler is an `eachMessage`. */
+  batchRecords?: number
   concurrency?: number
 }
 
@@ -55,7 +56,7 @@ export class Shop {
 
   async start(index = this.pods.length) {
     const { sim, version } = this
-    const { optionsOf = () => ({ version: `v${version}` }), inBatches, concurrency = 1 } = this.options
+    const { optionsOf = () => ({ version: `v${version}` }), batchRecords, concurrency = 1 } = this.options
     const pod = sim.service({ assignor: { weights: 'measured', ...optionsOf(version, index) } }, rebalanceEvents)
     pod.onRequest = api => /join/i.test(api) && this.countMoves()
     const handle = (partition: number, { timestamp }: { timestamp: string }) => {
@@ -63,13 +64,15 @@ export class Shop {
       return sleep(this.msOf(partition))
     }
     const eachBatch: RunOptions['eachBatch'] = async ({ batch, resolveOffset, heartbeat }) => {
-      for (const message of batch.messages) {
+      for (const message of batch.messages.slice(0, batchRecords)) {
         await handle(batch.partition, message)
         resolveOffset(message.offset)
         await heartbeat()
       }
     }
-    const run: RunOptions = inBatches ? { eachBatch } : { eachMessage: each => handle(each.partition, each.message) }
+    const run: RunOptions = batchRecords
+      ? { eachBatch, eachBatchAutoResolve: false }
+      : { eachMessage: each => handle(each.partition, each.message) }
     let hasStarted = false
     void sim
       .spawn(pod, { ...run, partitionsConsumedConcurrently: concurrency }, pod.name)

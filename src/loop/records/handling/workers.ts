@@ -151,7 +151,8 @@ export class Workers {
       if (handled.size > 0) this.batchesSinceCommit += handled.size / open.size
       state.batchesEnded++
       const ms = now() - startedAt
-      state.meter.handled(Number(handled.nextOffset - startOffset), ms)
+      const reached = state.resolvesInPart ? (state.cursor.position ?? startOffset) : handled.nextOffset
+      state.meter.handled(Number(reached - startOffset), ms)
       service.events.batchEnded(handled, ms)
     } catch (thrown) {
       if (turn.wasInterrupted) this.rewinds.interrupted(state, startOffset, 'threw')
