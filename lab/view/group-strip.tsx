@@ -24,7 +24,8 @@ export function GroupStrip() {
     addSteps(...deployOf(consumers))
   }
   // When a form closes, the focus returns to the button that opened it. If that is gone too, to the one beside it.
-  const openers = heirs(editor ?? '', topic ? 'new-topic' : 'new-consumer')
+  // A new group is shown from the top, so the focus goes there.
+  const openers = heirs(editor === 'new-group' ? 'step' : (editor ?? ''), topic ? 'new-topic' : 'new-consumer')
   const hasForm = Boolean(topic || consumer || editor?.startsWith('new-'))
   const form = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => void (hasForm && reveal(form.current!)), [editor])
@@ -87,6 +88,8 @@ function NewGroup() {
       consumers: Array.from({ length: Number(text(form, 'Consumers')) }, (_, i) => ({ id: podId(i, 1) })),
     }
     openScenario({ start, steps: [] })
+    // Everything is new, and the page shows it above this form.
+    scrollTo({ top: 0 })
   }
   return (
     <Form title="New group" verb="Start" submit={submit}>

@@ -106,6 +106,16 @@ describe.each(screens)('on a %s', screen => {
     },
   )
 
+  test('"start with my own" shows its form, and then the new group from the top', async () => {
+    await open('', { screen })
+    await page.setViewportSize({ ...page.viewportSize()!, height: 650 })
+    await pressAt(...(await atLowerEdge(button('start with my own …'))))
+    expect(await isInView(page.locator('form'))).toBe(true)
+    await click('Start')
+    expect(await isInView(page.locator('h1'))).toBe(true)
+    expect(await isInView(board('cooperative-sticky').locator('.row').first())).toBe(true)
+  })
+
   test.each(['', '#preset=one-crashes', '#preset=there-and-back&step=0'])(
     'in "%s", pressing at the place of "+ 1" again and again adds consumers',
     async hash => {

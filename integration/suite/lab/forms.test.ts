@@ -75,7 +75,7 @@ describe.each(screens)('on a %s', screen => {
 
   test.each([
     [['+ consumers …', 'Add'], '+ consumers …'],
-    [['start with my own …', 'Start'], 'start with my own …'],
+    [['start with my own …', 'Start'], '0'],
     [['api-1', 'Crash'], '+ consumers …'],
     [['api-1', 'Remove'], '+ consumers …'],
     [['api-1', 'Apply'], 'Apply'],
