@@ -20,7 +20,7 @@ const withKafka = {
   setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
 }
 const beyondVerify = '**/integration/{suite,long}/**/*.test.ts'
-const withoutBroker = '**/lab/{edits,forms,page,presets,reasons}.test.ts'
+const withoutBroker = '**/lab/{edits,fake-group,forms,page,presets,reasons}.test.ts'
 
 /** @type {import('jest').Config} */
 module.exports = {

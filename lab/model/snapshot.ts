@@ -23,11 +23,7 @@ export function nameOf({ clientId, instanceId, memberId }: Member, { members }: 
 export function scenarioOf(snapshot: Snapshot): Scenario {
   const leads = ({ memberId }: Member) => Number(memberId === snapshot.stockLeader?.memberId)
   const members = snapshot.members.toSorted((a, b) => leads(b) - leads(a))
-  const isRead = (topic: string) => members.some(({ subscription }) => subscription.topics.includes(topic))
-  const topics = topicsOf(snapshot).filter(({ topic }) => members.length === 0 || isRead(topic))
-  // kafkajs deals the topics out in its leader's order.
-  const order = snapshot.stockLeader?.topics ?? []
-  topics.sort((a, b) => order.indexOf(a.topic) - order.indexOf(b.topic))
+  const topics = topicsOf(snapshot).filter(({ topic }) => members.length === 0 || isRead(topic, snapshot))
   // A faulty leader can assign a partition to two members. In `ownersOf`, it has one owner.
   const owners = ownersOf(snapshot)
   const consumers = members.map(member => {
@@ -42,9 +38,19 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
   const weights = snapshot.weights === 'unknown' ? undefined : (snapshot.weights ?? undefined)
   const coPartitioned = snapshot.coPartitioned.length > 0 ? snapshot.coPartitioned : undefined
   const options = (weights || coPartitioned) && { weights, coPartitioned }
-  return { start: { topics, consumers, options }, steps: [] }
+  return { start: { topics, consumers, options, topicOrder: snapshot.stockLeader?.topics }, steps: [] }
 }
 
-/** Returns the group's topics with their partition counts. Topics that do not exist (count 0) are left out. */
-export const topicsOf = ({ topics }: Snapshot): Topic[] =>
-  Object.entries(topics).flatMap(([topic, partitions]) => (partitions > 0 ? { topic, partitions } : []))
+const isRead = (topic: string, { members }: Snapshot) =>
+  members.some(({ subscription }) => subscription.topics.includes(topic))
+
+/**
+ * Returns the group's existing topics with their partition counts. Their places decide their letters, so those that a
+ * scenario leaves out come last.
+ */
+export function topicsOf(snapshot: Snapshot): Topic[] {
+  const all = Object.entries(snapshot.topics).flatMap(([topic, partitions]) =>
+    partitions > 0 ? { topic, partitions } : [],
+  )
+  return [true, false].flatMap(read => all.filter(({ topic }) => isRead(topic, snapshot) === read))
+}

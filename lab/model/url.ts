@@ -72,6 +72,7 @@ const options = optional(
 const start = objectOf('a group', {
   topics: listOf('topics', topic),
   consumers: listOf('consumers', consumer),
+  topicOrder: names,
   options,
 })
 const scenario = objectOf('a scenario', { start, steps: listOf('steps', listOf('actions', action)) })

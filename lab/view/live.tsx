@@ -46,6 +46,7 @@ async function poll(): Promise<void> {
   clearTimeout(patience)
   setTimeout(poll, response.nextInMs)
   if (response.snapshot) {
+    if (runId !== response.runId) seen = undefined
     runId = response.runId!
     seen = observe(seen ?? restore(response.snapshot), response.snapshot)
   }

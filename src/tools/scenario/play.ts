@@ -101,7 +101,7 @@ export function playStep(way: Way, last: Played, step: Step): Played {
 
 export function planRound(
   { strategy }: Way,
-  { topics, consumers, options }: Service,
+  { topics, consumers, topicOrder = [], options }: Service,
   owners: Owners,
   deploy?: Deploy & Pick<Picture, 'coming'>,
 ): Round {
@@ -110,7 +110,7 @@ export function planRound(
   const existing = new Set(topics.map(({ topic }) => topic))
   const members = [...consumers, ...(deploy?.leaving ?? [])].map((consumer, i): PlanMember => {
     const { id, rackId, version = 1 } = consumer
-    const read = new Set(consumer.topics?.filter(topic => existing.has(topic)) ?? existing)
+    const read = new Set((consumer.topics ?? [...topicOrder, ...existing]).filter(topic => existing.has(topic)))
     const claims = (owned.get(id) ?? []).filter(({ topic }) => read.has(topic))
     const member = { memberId: id, topics: [...read], owned: claims, rackId }
     if (!incoming) return member

@@ -28,6 +28,8 @@ export interface Consumer {
 export interface Service {
   readonly topics: readonly Topic[]
   readonly consumers: readonly Consumer[]
+  /** The order in which consumers subscribe to every topic, and so kafkajs deals them out. By default that of `topics`. */
+  readonly topicOrder?: readonly string[] | undefined
   readonly options?: Omit<ToolRequest, 'strategy' | 'topics' | 'members'> | undefined
 }
 

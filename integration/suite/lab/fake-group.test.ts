@@ -1,0 +1,81 @@
+/** Tests the live page, and its link to the lab, with the command's server and a fake cluster. */
+
+import { readFileSync } from 'node:fs'
+import type { Server } from 'node:http'
+import { join } from 'node:path'
+import { afterEach, describe, expect, jest, test } from '@jest/globals'
+import { AssignerProtocol } from 'kafkajs'
+import { parseFlags } from '../../../src/tools/command'
+import { connectionFlags, connectionSettings } from '../../../src/tools/connection-flags'
+import { GroupPoller } from '../../../src/tools/lab/poller'
+import { serve, urlOf } from '../../../src/tools/lab/server'
+import { type FakeMember, fakeCluster, groupOf } from '../../../src/tools/testing/fake-broker'
+import { open, ownersOn, page, type Screen, screens } from './browser'
+
+const built = (name: string) => readFileSync(join(__dirname, '../../../lab/dist', name))
+const pages = { '/': built('live.html'), '/lab': built('index.html') }
+const site = { pages, host: '127.0.0.1', port: 0, poller: undefined as GroupPoller | undefined }
+let server: Server
+
+afterEach(async () => {
+  await page.goto('about:blank')
+  server.close().closeAllConnections()
+  site.poller?.close()
+  jest.restoreAllMocks()
+})
+
+/** A new poller is all that the page can notice of a restart of `lab`. */
+async function restartFor(groupId: string, sizes: Record<string, number>, group: ReturnType<typeof groupOf>) {
+  const settings = await connectionSettings(parseFlags(['--brokers', 'a:1', '--group', groupId], connectionFlags))
+  site.poller?.close()
+  fakeCluster(sizes, { ...group, groupId })
+  site.poller = new GroupPoller(settings, 100)
+}
+
+async function watch(screen: Screen, sizes: Record<string, number>, group: ReturnType<typeof groupOf>) {
+  await restartFor('g', sizes, group)
+  server = await serve(site)
+  await open(urlOf(server), { screen })
+  await page.locator('.live').waitFor()
+}
+
+async function followLink(): Promise<void> {
+  await page.getByText('Try changes in the lab').click()
+  await page.getByRole('heading', { name: 'one-more joins' }).waitFor()
+}
+
+const has = (...t: number[]): FakeMember => ({ topics: ['t'], assigned: { t } })
+const textsOf = (selector: string) => page.locator(selector).allTextContents()
+
+describe.each(screens)('on a %s', screen => {
+  test('a restart of the command for another group begins a new log', async () => {
+    await watch(screen, { t: 2 }, groupOf({ a: has(0, 1) }))
+    fakeCluster({ t: 2 }, groupOf({ a: has(0), b: has(1) }))
+    await page.getByRole('log').getByText('client-b joined').waitFor()
+    await restartFor('other', { t: 2 }, groupOf({ c: has(0, 1) }))
+    await page.getByRole('heading', { name: 'Group other' }).waitFor()
+    expect(await textsOf('[role=log] p, .moved')).toEqual([])
+    expect(await page.locator('main > h2').textContent()).toMatch(/^0 partitions moved/)
+  })
+
+  test('topics keep their letters in the lab, where kafkajs still deals them out in its leader’s order', async () => {
+    // The package's own encoder would sort the topics.
+    const subscription = { version: 0, topics: ['orders', 'audit'], userData: Buffer.alloc(0) }
+    const bytes = { memberMetadata: AssignerProtocol.MemberMetadata.encode(subscription) }
+    const a = { bytes, assigned: { orders: [0, 2], audit: [1] } }
+    const b = { bytes, assigned: { orders: [1], audit: [0] } }
+    await watch(screen, { audit: 2, orders: 3 }, groupOf({ a, b }, 'RoundRobinAssigner'))
+    const labels = await textsOf('.token.topic')
+    await followLink()
+    expect([labels, await textsOf('.token.topic')]).toEqual(Array(2).fill(['A audit × 2', 'B orders × 3']))
+    expect(await ownersOn('kafkajs')).toMatchObject({ 'orders-0': 'client-a', 'orders-2': 'one-more' })
+  })
+
+  test('a topic that nobody subscribes to, and that the lab leaves out, shifts no letter', async () => {
+    const a = { topics: ['t', 'u'], assigned: { old: [0], t: [0], u: [0] } }
+    await watch(screen, { old: 1, t: 1, u: 1 }, groupOf({ a }))
+    const labels = await textsOf('.token.topic')
+    await followLink()
+    expect(labels).toEqual([...(await textsOf('.token.topic')), 'C old × 1'])
+  })
+})
