@@ -68,7 +68,12 @@ export function changeBetween(before: Snapshot, after: Snapshot, earlier: LastOw
     ...phrase(left, before, 'left'),
   ]
 
-  const cause = causes.join(', ')
+  // New weights are worth a line only if something else has changed.
+  const hasNewWeights = JSON.stringify(before.weights) !== JSON.stringify(after.weights)
+  const cause = [
+    ...causes,
+    ...(hasNewWeights && after.members.length > 0 && before.members.length > 0 ? ['the weights changed'] : []),
+  ].join(', ')
   const [had, has] = [new Map([...earlier, ...namedOwnersOf(before)]), namedOwnersOf(after)]
   const movedFrom = new Map<string, string>()
   const reasons = new Map<string, string>()

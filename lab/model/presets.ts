@@ -26,10 +26,20 @@ const all = (verb: 'join' | 'leave' | 'crash', ids: string): Action[] =>
 
 const pods = Array.from({ length: 8 }, (_, i) => ({ id: podId(i, 1) }))
 const deployed = { topics: topicsOf({ orders: 72 }), consumers: pods }
+const fewPods = pods.slice(0, 4)
 const fleet = named('pod-8 pod-2 pod-3 pod-7 pod-1 pod-4')
 const fewer = ['t1', 't3', 't5']
 
 export const presets: readonly Preset[] = [
+  {
+    key: 'small-deploy',
+    title: 'A deploy of 4 pods over 24 partitions',
+    about:
+      'Kubernetes replaces four pods. At each start and stop, kafkajs stops all 24 partitions and moves most of them. With this package’s hand-over, each partition moves once, to a pod that has warmed up, and the others keep running.',
+    start: { topics: topicsOf({ orders: 24 }), consumers: fewPods },
+    steps: deployOf(fewPods),
+    opensAt: 3,
+  },
   {
     key: 'deploy',
     title: 'A deploy of 8 pods over 72 partitions',

@@ -14,6 +14,7 @@ import {
 } from '../../src/tools/scenario/play'
 import { deployTo, partitionsOf, type Scenario, servicesOf } from '../../src/tools/scenario/scenario'
 import { fewestMoves, movesForEvenTopics, planAny } from '../../src/tools/strategies'
+import { loadsOf } from './loads'
 import { type Setup, setups } from './setups'
 
 export interface Outcome extends Played {
@@ -21,7 +22,11 @@ export interface Outcome extends Played {
   readonly least: number
   /** The moves beyond `least` that it takes to spread each topic evenly, if the strategy does that. */
   readonly evening: number
+  /** The moves of `least` that the same group would not need without racks. */
+  readonly forRacks: number
 }
+
+const noMoves = { least: 0, evening: 0, forRacks: 0 }
 
 /** What a strategy has not achieved at the end of a change, and so how it can get by with fewer moves than `least`. */
 export type Shortfall = 'unread' | 'unfinished' | 'options' | 'uneven' | 'racks'
@@ -64,13 +69,13 @@ function runOf(setup: Setup, scenario: Scenario, known: readonly Outcome[]): Run
   const endsChange = (i: number) => versions[i] === undefined || versions[i] !== versions[i + 1]
   const ends = steps.map((_, i) => steps.findIndex((_, end) => end >= i && endsChange(end)))
   try {
-    const outcomes = known.length > 0 ? [...known] : [{ ...begin(setup, scenario.start), least: 0, evening: 0 }]
+    const outcomes = known.length > 0 ? [...known] : [{ ...begin(setup, scenario.start), ...noMoves }]
     for (let i = outcomes.length - 1; i < steps.length; i++) {
       const last = outcomes[i]!
       const played = playStep(setup, last, steps[i]!)
       // The round that would make the whole change at once. Outside a deploy, that is the step's own first round.
       const whole = () => (versions[i] ? planRound(setup, services[ends[i]! + 1]!, last.owners) : played.rounds[0]!)
-      const needed = ends[i] === ends[i - 1] ? { least: 0, evening: 0 } : neededMoves(whole(), last)
+      const needed = ends[i] === ends[i - 1] ? noMoves : neededMoves(whole(), last)
       outcomes.push({ ...played, ...needed })
     }
     const changes = [...new Set(ends)].map(end => outcomes.slice(ends.indexOf(end) + 1, end + 2))
@@ -85,12 +90,16 @@ function runOf(setup: Setup, scenario: Scenario, known: readonly Outcome[]): Run
 function neededMoves({ request, plan, members }: Round, last: Played) {
   const fewest = fewestMoves(request, plan)
   const evening = movesForEvenTopics(request, fewest)
+  const withoutRacks = { ...request, members: members.map(member => ({ ...member, rackId: undefined })) }
+  const forRacks = members.some(({ rackId }) => rackId)
+    ? Math.max(0, fewest - planAny({ ...withoutRacks, strategy: 'sticky' }).report.moved)
+    : 0
   // The planner counts a first assignment as a move.
   const read = new Set(members.flatMap(({ topics }) => topics))
   const owned = partitionsOf(last.service.topics).filter(
     ({ topic, name }) => read.has(topic) && !last.neverOwned.has(name),
   )
-  return { least: fewest - evening - (plan.report.partitions - owned.length), evening }
+  return { least: fewest - evening - (plan.report.partitions - owned.length), evening, forRacks }
 }
 
 const hasUnread = ({ rounds, owners }: Played) => owners.size < (rounds.at(-1)?.plan.report.partitions ?? 0)
@@ -115,6 +124,13 @@ export function countsOf({ members, owners }: Picture): number[] {
   const counts = new Map<string, number>()
   for (const owner of owners.values()) counts.set(owner, (counts.get(owner) ?? 0) + 1)
   return members.map(({ memberId }) => counts.get(memberId) ?? 0)
+}
+
+/** Undefined if the group has no weights. `picture` is one of the step's rounds, or its end. */
+export function loadsAfter(step: Played, { members, owners }: Picture = step) {
+  const { options, topics } = step.service
+  const ids = members.map(({ memberId }) => memberId)
+  return options?.weights && loadsOf(options.weights, topics, ids, owners)
 }
 
 /** Sums up the steps. `peak` is the most partitions that any consumer had. */

@@ -1,6 +1,7 @@
 /** The parts of a scenario as the page's users read and type them. */
 
 import { counted } from '../../src/report/wording'
+import { maxOf, minOf } from '../../src/support/lists'
 import type { Step, Topic } from '../../src/tools/scenario/scenario'
 
 /** Reads topics such as `orders=12 audit=3`, between spaces or commas. Throws a message for the user if it cannot. */
@@ -43,6 +44,13 @@ export function enumerate(names: readonly string[]): string {
   if (names.length > 5) return `${names[0]}, ${names[1]} … ${names.at(-1)} (${names.length})`
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
 }
+
+/** Shortens a weight or a load to three digits, but keeps all of its whole part. */
+export const rounded = (load: number): number => (load >= 100 ? Math.round(load) : Number(load.toPrecision(3)))
+
+/** The lowest and the highest figure, such as `3–5`, or one figure if they are equal. */
+export const rangeText = (figures: readonly number[]): string =>
+  figures.length > 0 ? [...new Set([minOf(figures), maxOf(figures)].map(rounded))].join('–') : '–'
 
 /** Generates unused consumer names by continuing the numbering of the last name that is no `podId`: c4 follows c3. */
 export function nextNames(taken: readonly string[], count: number): string[] {

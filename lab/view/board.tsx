@@ -1,7 +1,9 @@
 /** Draws a board for each strategy: a card showing which consumer has which partitions, and which ones just moved. */
 
+import { isSticky } from '../../src/planner'
 import { reasonsOf } from '../model/reasons'
-import { countsOf, type Outcome, type Run, shareOf } from '../model/simulate'
+import { countsOf, loadsAfter, type Outcome, type Run, shareOf } from '../model/simulate'
+import { rangeText } from '../model/wording'
 import { CopyButton, Switch } from './controls'
 import { Rows } from './rows'
 import { runs, service, showRound, state, update } from './state'
@@ -19,7 +21,8 @@ export function Boards() {
   // for each consumer, and one more for unassigned partitions.
   const rows = Math.max(...outcomes.map(outcome => (outcome.rounds[0] ?? outcome).members.length)) + 1
   const most = Math.max(0, ...runs.flatMap(run => run.outcomes.flatMap(countsOf)))
-  const size = most <= BESIDE_NAME ? 'compact' : most > WITH_NUMBERS ? 'dense' : ''
+  // A load takes the room beside the name.
+  const size = most <= BESIDE_NAME && !service().options?.weights ? 'compact' : most > WITH_NUMBERS ? 'dense' : ''
   const names = boards.map(({ setup }) => setup.name)
   return (
     <section aria-label="Boards">
@@ -42,12 +45,15 @@ function Board({ run, isFront }: { run: Run; isFront: boolean }) {
   // The second round may give a revoked partition to another consumer than the first had in mind.
   const next = new Map([...picture.coming].map(([name, id]) => [name, outcome.owners.get(name) ?? id]))
   const before = new Map([...outcome.before, ...[...outcome.owners].filter(([name]) => outcome.firstOwned.has(name))])
+  const loads = loadsAfter(outcome, picture)
   const rows = picture.members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
     const [owned, coming] = [shareOf(id, picture.owners), shareOf(id, next)]
     const ifComing = setup.handsOver ? 'warms up' : 'waits'
     const ifNone = coming.size > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
     const summary = leaving ? `leaves · ${owned.size}` : owned.size || ifNone
-    return { id, name: rackId ? `${id} (${rackId})` : id, summary, owned, coming }
+    // The other strategies do not look at weights, so weights explain nothing there.
+    const remark = isSticky(setup.strategy) && coming.size === 0 ? loads?.whySingle(id) : undefined
+    return { id, name: rackId ? `${id} (${rackId})` : id, summary, remark, owned, coming }
   })
   return (
     <article class={`board card ${isFront ? '' : 'wide-only'}`} aria-label={setup.name}>
@@ -63,7 +69,7 @@ function Board({ run, isFront }: { run: Run; isFront: boolean }) {
           onChange={i => showRound(i === 0)}
         />
       )}
-      <Rows board={setup.name} topics={service().topics} rows={rows} before={before} reasons={reasons} />
+      <Rows board={setup.name} topics={service().topics} rows={rows} before={before} reasons={reasons} loads={loads} />
       <footer>
         <details>
           <summary>Why</summary>
@@ -77,12 +83,12 @@ function Board({ run, isFront }: { run: Run; isFront: boolean }) {
 }
 
 function Figures({ outcome }: { outcome: Outcome }) {
-  const counts = countsOf(outcome)
+  const loads = loadsAfter(outcome)
   const hasRacks = outcome.members.some(({ rackId }) => rackId)
   const figures = {
     moved: outcome.moved,
     stopped: outcome.stopped,
-    'each has': counts.length > 0 ? [...new Set([Math.min(...counts), Math.max(...counts)])].join('–') : '–',
+    ...(loads ? { load: rangeText(loads.all) } : { 'each has': rangeText(countsOf(outcome)) }),
     ...(hasRacks && { 'other rack': outcome.rounds.at(-1)?.plan.report.rackMismatches ?? '–' }),
   }
   return (

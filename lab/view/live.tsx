@@ -5,8 +5,10 @@ import { counted } from '../../src/report/wording'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import type { Change } from '../model/changes'
 import { deserialize, type History, observe, serialize } from '../model/history'
+import { loadsOf } from '../model/loads'
 import { nameOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
+import { rounded } from '../model/wording'
 import { draw } from './draw'
 import { hueOf, Legend, Rows, topicLabel } from './rows'
 
@@ -141,6 +143,10 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
 
 function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | undefined }) {
   const topics = topicsOf(snapshot)
+  const { weights } = snapshot
+  const owners = ownersOf(snapshot)
+  const names = new Map(snapshot.members.map(member => [member.memberId, nameOf(member, snapshot)]))
+  const loads = weights && weights !== 'unknown' ? loadsOf(weights, topics, [...names.keys()], owners) : undefined
   const rows = snapshot.members.map(member => {
     const { memberId: id, host, subscription, version, lag, handOver } = member
     const owned = new Set(namesOf(member.assigned))
@@ -153,11 +159,10 @@ function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | un
     )
     const count = owned.size > 0 ? counted(owned.size, 'partition') : !handOver && 'idle'
     const summary = listed(handOver?.replace('-', ' '), count, owned.size > 0 && describeLag(lag, owned.size))
-    return { id, name, summary, owned, coming: new Set(namesOf(member.incoming)) }
+    return { id, name, summary, remark: loads?.whySingle(id), owned, coming: new Set(namesOf(member.incoming)) }
   })
-  const before = new Map([...ownersOf(snapshot), ...(change?.movedFrom ?? [])])
+  const before = new Map([...owners, ...(change?.movedFrom ?? [])])
   const reasons = change?.reasons ?? new Map()
-  const names = new Map(snapshot.members.map(member => [member.memberId, nameOf(member, snapshot)]))
   return (
     <section class="live card" aria-label="Members">
       <p class="line">
@@ -167,6 +172,9 @@ function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | un
           </span>
         ))}
       </p>
+      {loads && (
+        <p class="faint">A member’s load is the sum of its partitions’ weights. The mean is {rounded(loads.mean)}.</p>
+      )}
       {snapshot.behind.length > 0 && (
         <p class="faint">
           Furthest behind: {snapshot.behind.map(each => `${each.topic}-${each.partition} (${each.records})`).join(', ')}
@@ -178,6 +186,7 @@ function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | un
         rows={rows}
         before={before}
         reasons={reasons}
+        loads={loads}
         nameOf={id => names.get(id) ?? id}
       />
       <Legend>Select a partition to see why it moved.</Legend>

@@ -5,6 +5,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import { groupBy } from '../../src/support/lists'
 import type { Owners } from '../../src/tools/scenario/play'
 import { partitionsOf, type Topic } from '../../src/tools/scenario/scenario'
+import type { Loads } from '../model/loads'
 import { heirs } from './focus'
 import { moveFocus, Reason } from './reason'
 
@@ -14,6 +15,8 @@ interface Row {
   readonly name: ComponentChildren
   /** The text at the end of the row: the consumer's partition count, or a word such as `idle`. */
   readonly summary: string | number
+  /** A sentence below the partitions. */
+  readonly remark?: string | undefined
   /** The names of the consumer's partitions, such as `orders-3`, and of those that it cannot consume yet. */
   readonly owned: ReadonlySet<string>
   readonly coming: ReadonlySet<string>
@@ -28,11 +31,13 @@ interface RowsProps {
   readonly before: Owners
   /** The explanations by partition, each of which starts with the partition's name. */
   readonly reasons: ReadonlyMap<string, string>
+  /** Undefined if the group has no weights. */
+  readonly loads: Loads | undefined
   /** What an explanation calls the consumer with this id. By default the id itself. */
   readonly nameOf?: (id: string) => string
 }
 
-export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }: RowsProps) {
+export function Rows({ board, topics, rows, before, reasons, loads, nameOf = id => id }: RowsProps) {
   const owners = new Map(rows.flatMap(({ id, owned }) => [...owned].map(name => [name, id])))
   const placed = new Set(rows.flatMap(({ owned, coming }) => [...owned, ...coming]))
   const all = topics.flatMap((topic, t) => partitionsOf([topic]).map(each => ({ ...each, t })))
@@ -49,7 +54,8 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
     const owner = owners.get(name)
     const move = `${name}: ${owner === undefined ? '' : `${nameOf(owner)} `}→ ${nameOf(id)}`
     if (coming.has(name)) return ['coming', `${reason ?? move} (on its way)`]
-    return [before.get(name) === owner ? 'kept' : 'moved', reason ?? `${name}: stays with ${nameOf(id)}`]
+    const stays = `${name}: stays with ${nameOf(id)}${loads ? `, ${loads.weightText(name)}` : ''}`
+    return [before.get(name) === owner ? 'kept' : 'moved', reason ?? stays]
   }
 
   // A partition can have two chips: one with its owner, and one with the member that is warming up for it.
@@ -99,7 +105,10 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
       {shown.map(row => (
         <div key={row.id} class="row" data-member={row.id} data-summary={row.summary}>
           <span class="name">{row.name}</span>
-          <small class="count">{row.summary}</small>
+          <small class="count">
+            {row.summary}
+            {loads && row.id !== undefined && row.owned.size > 0 && <b> · {loads.loadText(row.id)}</b>}
+          </small>
           <span class="chips">
             {[...groupBy(byRow.get(row) ?? [], ({ t }) => t)].map(([t, ofTopic]) => (
               <span key={topics[t]!.topic} style={hueOf(t)}>
@@ -107,6 +116,7 @@ export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }
               </span>
             ))}
           </span>
+          {row.remark && <p class="remark faint">{row.remark}</p>}
         </div>
       ))}
       {current && <Reason key={current.id} text={current.text} />}

@@ -100,7 +100,7 @@ describe.each(screens)('on a %s', screen => {
   test.each(['start with my own …', '+ topic', '+ consumers …', 'orders × 72', '180-v2'])(
     'the form of %s opens in view from the screen’s lower edge',
     async name => {
-      await open('', { screen })
+      await open('#preset=deploy', { screen })
       await pressAt(...(await atLowerEdge(button(name))))
       expect(await isInView(page.locator('form'))).toBe(true)
     },

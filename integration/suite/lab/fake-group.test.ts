@@ -10,7 +10,19 @@ import { connectionFlags, connectionSettings } from '../../../src/tools/connecti
 import { GroupPoller } from '../../../src/tools/lab/poller'
 import { serve, urlOf } from '../../../src/tools/lab/server'
 import { type FakeMember, fakeCluster, groupOf } from '../../../src/tools/testing/fake-broker'
-import { open, ownersOn, page, type Screen, screens } from './browser'
+import {
+  board,
+  chip,
+  figuresOn,
+  open,
+  overflow,
+  ownersOn,
+  page,
+  pick,
+  type Screen,
+  screens,
+  screenshot,
+} from './browser'
 
 const built = (name: string) => readFileSync(join(__dirname, '../../../lab/dist', name))
 const pages = { '/': built('live.html'), '/lab': built('index.html') }
@@ -48,6 +60,40 @@ const has = (...t: number[]): FakeMember => ({ topics: ['t'], assigned: { t } })
 const textsOf = (selector: string) => page.locator(selector).allTextContents()
 
 describe.each(screens)('on a %s', screen => {
+  const told = { weights: JSON.stringify({ t: { 0: 10 } }) }
+  const weighted = groupOf({ a: has(0), b: { ...has(1, 2, 3, 4, 5, 6, 7, 8, 9), told } })
+  const why = (loads: string) => `t-0 weighs 10 by itself. Members with more partitions have a load of ${loads}.`
+
+  test('the live page shows loads, and says why a pod has a single partition', async () => {
+    await watch(screen, { t: 10 }, weighted)
+    expect(await textsOf('.count b')).toEqual([' · load 10', ' · load 9'])
+    expect(await textsOf('.remark')).toEqual([why('9')])
+    await screenshot(`live-loads-${screen}`)
+    expect(await pick(chip('Members', 't-0'))).toBe('t-0: stays with client-a, weight 10')
+    expect(await overflow()).toBe(0)
+  })
+
+  test('the live page follows measured weights, which several members keep', async () => {
+    await watch(screen, { t: 4 }, groupOf({ a: has(0, 1), b: has(2, 3) }))
+    expect(await textsOf('.count b, .remark')).toEqual([])
+    const told = { weights: JSON.stringify({ t: { 0: 0.7, default: 0.1 } }) }
+    fakeCluster({ t: 4 }, groupOf({ a: { ...has(0), told }, b: { ...has(1, 2, 3), told } }))
+    await page.getByRole('log').getByText('the weights changed: 1 of 4 partitions moved').waitFor()
+    expect(await textsOf('.count b')).toEqual([' · load 0.7', ' · load 0.3'])
+  })
+
+  test('the lab compares the strategies of a weighted group by load', async () => {
+    await watch(screen, { t: 10 }, weighted)
+    await followLink()
+    expect(await page.locator('.load:visible b').allTextContents()).toEqual(['13', '13', '12', '10', '10'])
+    expect(await page.locator('.scores').textContent()).not.toMatch(/too many|least possible|Most on one/)
+    expect(await page.locator('.best th').textContent()).toMatch(/^cooperative-sticky/)
+    expect(await figuresOn('cooperative-sticky')).toEqual(['4', '4', '4–10'])
+    expect(await board('cooperative-sticky').locator('.remark:visible').allTextContents()).toEqual([why('4–5')])
+    expect(await overflow()).toBe(0)
+    await screenshot(`lab-loads-${screen}`)
+  })
+
   test('a restart of the command for another group begins a new log', async () => {
     await watch(screen, { t: 2 }, groupOf({ a: has(0, 1) }))
     fakeCluster({ t: 2 }, groupOf({ a: has(0), b: has(1) }))

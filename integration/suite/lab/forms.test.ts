@@ -16,7 +16,7 @@ describe.each(screens)('on a %s', screen => {
     ['+ topic', 'Partitions', '399', '471 partitions exceed'],
     ['+ consumers …', 'Name', '180-v2', '"180-v2" is already in the group'],
   ])('%s refuses %s %s in view, and keeps the input', async (form, label, value, message) => {
-    await open('', { screen })
+    await open('#preset=deploy', { screen })
     await click(form)
     if (form === '+ topic') await fill({ Name: 'new' })
     await fill({ [label]: value })
@@ -29,7 +29,7 @@ describe.each(screens)('on a %s', screen => {
   })
 
   test('the Topics field states its format, and a corrected input is accepted', async () => {
-    await open('', { screen })
+    await open('#preset=deploy', { screen })
     await click('start with my own …')
     expect(await page.locator('form').textContent()).toContain('name=partitions')
     await fill({ Topics: 'a=500' })
@@ -43,7 +43,7 @@ describe.each(screens)('on a %s', screen => {
   test.each([[['+ 1']], [['deploy']], [['180-v2', 'Crash']]])(
     'after %j, the dropped steps are in view',
     async names => {
-      await open('', { screen })
+      await open('#preset=deploy', { screen })
       await click(...names)
       expect(await note()).toContain('2 of the steps had to be dropped')
       expect(await isInView(alert())).toBe(true)

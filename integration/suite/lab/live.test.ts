@@ -195,7 +195,7 @@ describe.each(screens)('on a %s (needs Chromium)', screen => {
     await page.getByText('use the live group’s weights').waitFor()
     await group.add('c')
     const moved = movedBetween(before.owners, (await group.settled()).owners)
-    expect(await figuresOn('cooperative-sticky')).toEqual([`${moved.length}`, '3', '1–3'])
+    expect(await figuresOn('cooperative-sticky')).toEqual([`${moved.length}`, '3', '3–10'])
     await screenshot(`weights-${screen}`)
   })
 

@@ -10,8 +10,8 @@ import { button, click, field, fill, note, press, steps } from './controls'
 const menu = () => page.locator('select[aria-label=Scenario]')
 const untilAt = (hasText: string | RegExp) => page.locator('.player h2', { hasText }).waitFor()
 
-test('the first view compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
-  await open('')
+test('the page compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
+  await open('#preset=deploy')
   await page.getByText('least possible: 72').waitFor()
   const totals = (name: string) => page.locator('tr', { hasText: name }).locator('b').allTextContents()
   expect(await totals('default round robin')).toEqual(['316', '360', '12'])
@@ -30,7 +30,7 @@ test('the first view compares a whole deploy, and its steps show who waits, warm
 })
 
 test('the scores say what "too many" is compared with, also if that differs between strategies', async () => {
-  await open('')
+  await open('#preset=deploy')
   await click('+ 1')
   await page.getByText('21 too many').first().waitFor()
   expect(await page.locator('.scores thead').textContent()).toMatch(/too many.*least possible.*own/)

@@ -59,10 +59,42 @@ describe.each(screens)('on a %s', screen => {
   })
 
   test('a deploy names the pod that stops, and the last row’s reason is not hidden', async () => {
-    await open('', { screen })
+    await open('#preset=deploy', { screen })
     const text = await pick(board('hand-over').locator('.moved').last())
     expect(text).toMatch(/^orders-\d+: (\S+-v1) → \S+-v2, \1 is stopped by the deploy, and hands over$/)
     await screenshot(`reason-deploy-${screen}`)
+  })
+
+  const movesOf = (name: string) => rowOf(name).locator('.score').first().textContent()
+
+  test('all marks have one yardstick, and the move that racks cost is explained', async () => {
+    await open('#preset=racks', { screen })
+    expect(await Promise.all(['kafkajs', 'range', 'sticky'].map(movesOf))).toEqual([
+      '149 too many',
+      '5',
+      '61 for racks',
+    ])
+    expect(await page.locator('.scores').textContent()).toMatch(
+      /fewest here: 5.*whose rack has a replica.*than with range/s,
+    )
+    await screenshot(`racks-${screen}`)
+  })
+
+  test('in the first example, no strategy moves less than the package, and hand-overs move each partition once', async () => {
+    await open('', { screen })
+    const moves = async (name: string) => Number(await rowOf(name).locator('b').first().textContent())
+    for (const rival of ['kafkajs', 'range', 'kafka-sticky'])
+      expect(await moves(rival)).toBeGreaterThanOrEqual(await moves('sticky'))
+    expect(await page.locator('.best').textContent()).toMatch(/^hand-over \D*24\s*24for up to 1 s/)
+    await screenshot(`first-example-${screen}`)
+  })
+
+  test('where the package moves more than another strategy, the page says why', async () => {
+    await open('#preset=deploy', { screen })
+    expect(await page.locator('.scores p').textContent()).toMatch(
+      /^With sticky and cooperative-sticky, more partitions move than with kafka-sticky, .* equally good plans/,
+    )
+    await screenshot(`more-moves-${screen}`)
   })
 
   test('a figure below the least possible is explained, and not marked as the best', async () => {
@@ -71,7 +103,7 @@ describe.each(screens)('on a %s', screen => {
     expect(await page.locator('.scores').textContent()).toMatch(/least possible: 8.*With range, fewer .* because/s)
     await screenshot(`uneven-${screen}`)
 
-    await open('', { screen })
+    await open('#preset=deploy', { screen })
     expect(await page.locator('.scores').textContent()).not.toContain('because')
     await click('deploy')
     expect(await rowOf('hand-over').locator('.score').first().textContent()).toMatch(/^90unfinished/)
