@@ -76,6 +76,6 @@ function causeOf(ours: Run, rival: Run, options: Service['options']): Cause {
   if (options?.weights) return 'load'
   if (options?.coPartitioned) return 'together'
   if (isAhead(({ balance }) => balance.max - balance.min)) return 'balance'
-  if (totalOf(ours.outcomes).evening > 0 && isAhead(({ spread }) => spread.sumOfSquares)) return 'topics'
+  if (isAhead(({ spread }) => spread.sumOfSquares)) return 'topics'
   return isAhead(({ rackMismatches }) => rackMismatches) ? 'racks' : 'earlier'
 }

@@ -33,6 +33,7 @@ test.each(releasedUrls)('a released URL opens whole: $steps', ({ hash, steps }) 
 
 // A preset's URL holds only its key and a step, so a changed scenario needs a new key.
 test.each([
+  ['small-deploy', '21f212ff'],
   ['deploy', '552775a1'],
   ['deploy-surge', '53fc451d'],
   ['deploy-no-surge', '0f2dd10a'],

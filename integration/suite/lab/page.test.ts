@@ -29,11 +29,20 @@ test('the page compares a whole deploy, and its steps show who waits, warms up a
   expect(states.slice(6).sort()).toEqual(['leaves · 9', 'leaves · 9', 'waits', 'waits', 'warms up', 'warms up'])
 })
 
-test('the scores say what "too many" is compared with, also if that differs between strategies', async () => {
+test('the scores compare all strategies with one figure, also if their own minima differ', async () => {
   await open('#preset=deploy')
   await click('+ 1')
   await page.getByText('21 too many').first().waitFor()
-  expect(await page.locator('.scores thead').textContent()).toMatch(/too many.*least possible.*own/)
+  expect(await page.locator('.scores thead').textContent()).toContain('least possible: 64')
+  const scores = await page.locator('tr > td:first-of-type .score').allInnerTexts()
+  expect(scores.pop()).toMatch(/^54\s*unfinished/)
+  const unmarked = scores.map(text =>
+    text
+      .match(/\d+/g)!
+      .map(Number)
+      .reduce((rest, mark) => rest - mark),
+  )
+  expect(unmarked).toEqual(Array(5).fill(64))
   await screenshot('different-minima')
 })
 
@@ -118,7 +127,7 @@ test('an invalid URL and impossible edits are rejected with a reason', async () 
   expect(await note()).toContain('is already in the group')
   await fill({ Name: 'large', Partitions: '399' })
   await click('Add')
-  expect(await note()).toContain('471 partitions exceed')
+  expect(await note()).toContain('423 partitions exceed')
   expect(await steps()).toHaveLength(5)
 })
 

@@ -1,0 +1,51 @@
+import { expect, test } from '@jest/globals'
+import { sumOf } from '../../src/support/lists'
+import { deployOf, podId, type Scenario, type Service, type Step } from '../../src/tools/scenario/scenario'
+import { presets } from './presets'
+import { compare } from './scores'
+import { loadsAfter, simulate } from './simulate'
+import { parseTopics } from './wording'
+
+const pods = (count: number) => Array.from({ length: count }, (_, i) => ({ id: podId(i, 1) }))
+const join: Step = [{ do: 'join', consumer: { id: 'new' } }]
+const crash: Step = [{ do: 'crash', consumer: { id: podId(0, 1) } }]
+const scoresOf = (scenario: Scenario) => compare(simulate(scenario), scenario.start.options)
+
+test('in any group, a strategy’s moves are the one yardstick plus its marks', () => {
+  const causes = new Set<string>()
+  const scenarios = Array.from({ length: 60 }, (_, n): Scenario => {
+    const racks = n % 2 ? ['r0', 'r1', 'r2'] : undefined
+    const topics = parseTopics(`a=${3 + (n % 7)} b=${1 + (n % 5)} c=4`).map(topic => ({ ...topic, racks }))
+    const consumers = pods(3 + (n % 4)).map((pod, i) => ({ ...pod, rackId: racks?.[i % 3] }))
+    return { start: { topics, consumers }, steps: n % 3 ? [join, crash] : deployOf(consumers) }
+  })
+  for (const { yardstick, rows } of [...presets, ...scenarios].map(scoresOf)) {
+    for (const { moved, excess } of rows.filter(({ refusal, shortfall }) => !refusal && !shortfall)) {
+      expect(moved).toBe(yardstick!.moves + sumOf(excess.map(([, moves]) => moves)))
+      for (const [cause] of excess) causes.add(cause)
+    }
+  }
+  expect([...causes].sort()).toEqual(['earlier', 'racks', 'topics', 'waste'])
+})
+
+const weighted = (weight: number, ...shares: number[][]): Service => ({
+  topics: [{ topic: 't', partitions: shares.flat().length }],
+  consumers: shares.map((ids, i) => ({ id: `c${i}`, owned: ids.map(id => `t-${id}`) })),
+  options: { weights: { t: { 0: weight } } },
+})
+
+test('with weights, a strategy that moves nothing but leaves a pod heavier is not the best', () => {
+  const { yardstick, best, furtherMoves } = scoresOf({ start: weighted(10, [0, 1, 2], [3, 4, 5]), steps: [[]] })
+  expect([yardstick, best?.name]).toEqual([undefined, 'cooperative-sticky'])
+  expect(furtherMoves).toContainEqual({ name: 'sticky', cause: 'load', rival: 'kafka-sticky' })
+})
+
+test.each([
+  [3, [[0], [1], [2, 3]], [true, false, false]],
+  [3, [[0], [1], []], [false, false, false]],
+  [0.5, [[0], [1, 2]], [false, false]],
+])('if t-0 weighs %d, a weight explains a single partition among %j: %j', (weight, shares, explained) => {
+  const start = weighted(weight, ...shares)
+  const loads = loadsAfter(simulate({ start, steps: [] })[0]!.outcomes[0]!)!
+  expect(start.consumers.map(({ id }) => loads.whySingle(id) !== undefined)).toEqual(explained)
+})
