@@ -30,16 +30,18 @@ const fewPods = pods.slice(0, 4)
 const fleet = named('pod-8 pod-2 pod-3 pod-7 pod-1 pod-4')
 const fewer = ['t1', 't3', 't5']
 
+/** What the page opens with. */
+export const firstExample: Preset = {
+  key: 'small-deploy',
+  title: 'A deploy of 4 pods over 24 partitions',
+  about:
+    'Kubernetes replaces four pods. At each start and stop, kafkajs stops all 24 partitions and moves most of them. With this package’s hand-over, each partition moves once, to a pod that has warmed up, and the others keep running.',
+  start: { topics: topicsOf({ orders: 24 }), consumers: fewPods },
+  steps: deployOf(fewPods),
+  opensAt: 3,
+}
+
 export const presets: readonly Preset[] = [
-  {
-    key: 'small-deploy',
-    title: 'A deploy of 4 pods over 24 partitions',
-    about:
-      'Kubernetes replaces four pods. At each start and stop, kafkajs stops all 24 partitions and moves most of them. With this package’s hand-over, each partition moves once, to a pod that has warmed up, and the others keep running.',
-    start: { topics: topicsOf({ orders: 24 }), consumers: fewPods },
-    steps: deployOf(fewPods),
-    opensAt: 3,
-  },
   {
     key: 'deploy',
     title: 'A deploy of 8 pods over 72 partitions',
@@ -65,6 +67,7 @@ export const presets: readonly Preset[] = [
     steps: deployOf(pods, 0, 1),
     opensAt: 1,
   },
+  firstExample,
   {
     key: 'one-crashes',
     title: 'One of three crashes',

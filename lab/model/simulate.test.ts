@@ -29,7 +29,7 @@ test.each(['deploy', 'deploy-surge', 'deploy-no-surge'])('with hand-overs, %s mo
   expect(outcomes.at(-1)!.members.map(({ version }) => version)).toEqual(Array(8).fill('v2'))
 })
 
-test.each(presets.slice(4))('two deploys after $key move each partition twice', ({ start, steps: given }) => {
+test.each(presets.slice(3))('two deploys after $key move each partition twice', ({ start, steps: given }) => {
   const steps = [...given]
   for (const _ of [1, 2]) steps.push(...deployOf(servicesOf({ start, steps }).at(-1)!.consumers))
   const { outcomes } = runOf({ start, steps }, 'hand-over')

@@ -14,7 +14,7 @@ import {
   wordOf,
 } from '../../src/tools/fields'
 import { type Action, type Scenario, servicesOf } from '../../src/tools/scenario/scenario'
-import { presets } from './presets'
+import { firstExample, presets } from './presets'
 
 /** What the page shows: a scenario, and the number of the current step in it. Step 0 is the start. */
 export interface Position {
@@ -33,11 +33,11 @@ export function encode({ scenario, step }: Position): string {
   return `#group=${encodeURIComponent(base64)}&step=${step}`
 }
 
-/** Reads scenario and step from a URL fragment; an empty one gives the first built-in scenario. Throws if invalid. */
+/** Reads scenario and step from a URL fragment; an empty one gives the first example. Throws if invalid. */
 export function decode(hash: string): Position {
   const parameters = new URLSearchParams(hash.slice(1))
   const group = parameters.get('group')
-  const preset = hash ? presets.find(({ key }) => key === parameters.get('preset')) : presets[0]
+  const preset = hash ? presets.find(({ key }) => key === parameters.get('preset')) : firstExample
   const scenario = preset ?? (group && readScenario(group))
   if (!scenario) throw new Error('it has neither a known preset nor a group')
   checkSize(scenario)
