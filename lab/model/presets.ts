@@ -42,6 +42,7 @@ export const firstExample: Preset = {
 }
 
 export const presets: readonly Preset[] = [
+  firstExample,
   {
     key: 'deploy',
     title: 'A deploy of 8 pods over 72 partitions',
@@ -67,7 +68,6 @@ export const presets: readonly Preset[] = [
     steps: deployOf(pods, 0, 1),
     opensAt: 1,
   },
-  firstExample,
   {
     key: 'one-crashes',
     title: 'One of three crashes',

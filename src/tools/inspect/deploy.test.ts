@@ -34,7 +34,7 @@ function settled(
 }
 
 const exactly = (count: number) => ({ min: count, max: count })
-const pods = presets[0]!.start.consumers.map(({ id }) => id)
+const pods = presets.find(({ key }) => key === 'deploy')!.start.consumers.map(({ id }) => id)
 
 test.each([
   ['deploy', ''],
