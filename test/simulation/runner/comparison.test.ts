@@ -55,8 +55,8 @@ const bugs = {
     shows: /eachMessage .*attributes: -7/,
   },
   'a field of an event': {
-    pattern: /this\.emit\('commit_offsets', request\(\)\)/,
-    replacement: "this.emit('commit_offsets', { ...request(), groupGenerationId: -7 })",
+    pattern: /this\.emit\('consumer.commit_offsets', request\(\)\)/,
+    replacement: "this.emit('consumer.commit_offsets', { ...request(), groupGenerationId: -7 })",
     shows: /"consumer.commit_offsets" .*groupGenerationId: -7/,
   },
   'a log line': {

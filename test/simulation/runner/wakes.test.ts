@@ -14,7 +14,7 @@ const wakes = {
   pauseOfTopic: /(pauseChanged\(topic, ids = )this\.paused\.get\(topic\)/,
   seek: /(class Seeks .*?)this\.run\.wake\(state\)/s,
   // The partition backs off after the former leader has refused it.
-  election: /(timerAt = Number.POSITIVE_INFINITY;\s*)this\.wake\(\)/,
+  election: /(class RunState .*?Alarm\(\(\) => )this\.wake\(\)/s,
   eviction: /(hasNews = true;\s*)this\.run\.wakeFetchers\(\)/,
 }
 
