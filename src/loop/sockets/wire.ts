@@ -44,6 +44,7 @@ export class Wire {
   isClosed = false
   /** Whether the wire has closed by itself. */
   isBroken = false
+  isGivenUp = false
   throttledUntil = Number.NEGATIVE_INFINITY
   private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.receive.bind(this))
   private readonly stream: Stream
@@ -108,6 +109,7 @@ export class Wire {
 
   /** Rejects the requests of one connection without waiting for their responses. Other connections' requests go on. */
   abandon(sender: Sender): void {
+    this.isGivenUp ||= sender === this.owner && this.isRenewing
     const isOwn = (each: Exchange) => each.sender === sender && each.isAwaited
     this.giveUp(this.inFlight.filter(isOwn))
     for (const request of [...this.inFlight, ...this.unsent].filter(isOwn)) {
@@ -118,7 +120,7 @@ export class Wire {
 
   close(error: unknown): void {
     if (this.isClosed) return
-    this.isClosed = true
+    this.isClosed = this.isGivenUp = true
     this.alarm.clear()
     this.watch.close()
     this.stream.close(error)
