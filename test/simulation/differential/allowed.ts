@@ -194,11 +194,6 @@ export const worseThanRelease: Cause[] = [
     needs: { handler: ['20 at once'], resolves: ['each step'], secondEvent: 'any' },
   },
   {
-    name: 'a delay topic with a slow handler takes more requests',
-    figures: ['requests', 'events'],
-    needs: { pauses: ['until due'] },
-  },
-  {
     name: 'records wait while the coordinator takes no commits',
     figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
     needs: { event: ['broker crash', 'broker restart', 'coordinator', 'cut'] },

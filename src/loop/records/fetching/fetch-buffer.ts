@@ -40,7 +40,7 @@ export class FetchBuffer {
   waitingBytes = 0
   /** The mean size of the latest records. */
   recordBytes = 0
-  /** The most that a Fetch asks for, until its records are handled or the broker has passed the partition over. */
+  /** The most that a Fetch asks for, until its records are handled, reach the log's end, or are passed over. */
   fetchLimit: number | null = null
   private readonly waiting: Chunk[] = []
   /** Where the Fetch responses in `open` begin, and when they came. */
@@ -57,7 +57,8 @@ export class FetchBuffer {
     if (hasBacklog && !this.hasBacklog) this.backlogSince = now()
     this.hasBacklog = hasBacklog
     this.keepsUp ||= !hasBacklog
-    if (this.isEmpty) this.liftLimit()
+    // A limited partition is not fetched ahead. At the log's end it would only miss the long poll, and need short ones.
+    if (this.isEmpty || !hasBacklog) this.liftLimit()
   }
 
   liftLimit(): void {

@@ -53,6 +53,24 @@ const delayedAreTruncated: Script = async testbed => {
   sim.check('newRecords', handled.size, 20)
 }
 
+/** Each record of a delay topic is the last of its log. While it is handled, another partition ends the long poll. */
+const delayedAreSlow: Script = async testbed => {
+  const sim = testbed({ partitions: 6 })
+  let handled = 0
+  const run = ({ consumer }: Service): RunOptions => ({
+    eachMessage({ partition, message, pause }) {
+      const dueInMs = Number(message.timestamp) + 3000 - Date.now()
+      if (dueInMs <= 0) return sleep(1500).then(() => handled++)
+      consumer.seek(at(message.offset, partition))
+      return setTimeout(pause(), dueInMs)
+    },
+  })
+  const pod = await startPod(sim, run, { fromBeginning: true })
+  for (const i of range(60)) await sleep(2000).then(() => sim.send(i % 6, 1))
+  await sim.until(() => handled === 60)
+  sim.check('fetches', pod.sent('Fetch').length, atMost(1.5))
+}
+
 /** The handler leaves its batch unresolved until it has 100 records. The other partition is quiet. */
 const waitsForMore: Script = async testbed => {
   const sim = testbed({ partitions: 2 })
@@ -142,5 +160,6 @@ export default {
   'refetches: a rate limit by pause and seek is lifted': limitIsLifted,
   'refetches: a record that blocks its partition is removed': poisonIsRemoved,
   'refetches: a delay topic is truncated before a deploy': delayedAreTruncated,
+  'refetches: a delay topic with a slow handler keeps up': delayedAreSlow,
   'refetches: eachBatch waits for more records, with minBytes': waitsForMore,
 } satisfies Scripts
