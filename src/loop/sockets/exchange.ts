@@ -8,6 +8,10 @@ export interface Sender {
   readonly wrongBroker: WrongBrokerSeries
 }
 
+/** SaslHandshake, ApiVersions and SaslAuthenticate. They serve the socket, whichever connections use it. */
+const signInKeys: readonly number[] = [17, 18, 36]
+export const isSignIn = ({ call }: Exchange): boolean => signInKeys.includes(call.api.apiKey)
+
 /** A request, from its call until its response. Times are by `now()`. */
 export interface Exchange {
   readonly call: Call<object, unknown>

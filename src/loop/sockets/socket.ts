@@ -4,7 +4,7 @@ import type { Address } from '../../cluster/requests'
 import { now, timers } from '../../support/timing'
 import { brokerOf } from '../requests/broker'
 import type { Client } from './client'
-import type { Exchange, Sender } from './exchange'
+import { type Exchange, isSignIn, type Sender } from './exchange'
 import type { Unanswered } from './unanswered'
 import { closed, Wire } from './wire'
 
@@ -62,9 +62,9 @@ export class Socket {
     return this.state === 'open' && !this.isOpen
   }
 
-  /** Whether no request waits for a response, and the owning connection would not send its next request here. */
+  /** Whether no connection waits for a response, and the owning connection would not send its next request here. */
   get isSpare(): boolean {
-    return this.isReleased ? !this.has(({ isAwaited }) => isAwaited) : this.isExpired
+    return this.isReleased ? !this.has(each => each.isAwaited && !isSignIn(each)) : this.isExpired
   }
 
   get load(): number {

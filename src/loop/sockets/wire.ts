@@ -1,4 +1,5 @@
 import { connectionClosed } from '../../cluster/failures'
+import { encodedByKafkaJS as apiKeys } from '../../kafkajs/assumptions'
 import { Writer } from '../../protocol/writer'
 import { guardListeners } from '../../report/listeners'
 import { Alarm } from '../../support/alarm'
@@ -6,15 +7,13 @@ import { remove } from '../../support/lists'
 import { now } from '../../support/timing'
 import type { Api, BodyReader, Call, Send, Versions } from '../requests/call'
 import type { Client, Config } from './client'
-import type { Exchange, Sender } from './exchange'
+import { type Exchange, isSignIn, type Sender } from './exchange'
 import { ResponseFrames } from './response-frames'
 import { ResponseWatch, waitsForOthers } from './response-watch'
 import { askVersions, authenticate } from './sign-in'
 import { Stream } from './stream'
 import type { Unanswered } from './unanswered'
 
-/** SaslHandshake, ApiVersions and SaslAuthenticate. */
-const signInKeys: readonly number[] = [17, 18, 36]
 const sizeBytes = 4
 /** Each request is written at once and then copied, so all share one writer. */
 const writer = new Writer()
@@ -44,7 +43,6 @@ export class Wire {
   isClosed = false
   /** Whether the wire has closed by itself. */
   isBroken = false
-  isGivenUp = false
   throttledUntil = Number.NEGATIVE_INFINITY
   private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.receive.bind(this))
   private readonly stream: Stream
@@ -94,7 +92,7 @@ export class Wire {
       }
       if (this.isClosed) reject(connectionClosed('Not connected'))
       // While the session is renewed, the other requests wait.
-      else if (signInKeys.includes(api.apiKey)) this.unsent.unshift(request)
+      else if (isSignIn(request)) this.unsent.unshift(request)
       else this.unsent.push(request)
       if (typeof body === 'function') return this.sendUnsent(times.createdAt)
       body
@@ -109,8 +107,7 @@ export class Wire {
 
   /** Rejects the requests of one connection without waiting for their responses. Other connections' requests go on. */
   abandon(sender: Sender): void {
-    this.isGivenUp ||= sender === this.owner && this.isRenewing
-    const isOwn = (each: Exchange) => each.sender === sender && each.isAwaited
+    const isOwn = (each: Exchange) => each.sender === sender && each.isAwaited && !isSignIn(each)
     this.giveUp(this.inFlight.filter(isOwn))
     for (const request of [...this.inFlight, ...this.unsent].filter(isOwn)) {
       request.isAwaited = false
@@ -120,7 +117,7 @@ export class Wire {
 
   close(error: unknown): void {
     if (this.isClosed) return
-    this.isClosed = this.isGivenUp = true
+    this.isClosed = true
     this.alarm.clear()
     this.watch.close()
     this.stream.close(error)
@@ -196,8 +193,8 @@ export class Wire {
   }
 
   /** Renews the SASL session if it is about to end. */
-  private isSignedInFor({ call }: Exchange, time: number): boolean {
-    if (time < this.renewAt || signInKeys.includes(call.api.apiKey)) return true
+  private isSignedInFor(request: Exchange, time: number): boolean {
+    if (time < this.renewAt || isSignIn(request)) return true
     if (!this.isRenewing) this.signIn().catch(error => this.break(error))
     return false
   }
@@ -269,8 +266,10 @@ export class Wire {
   }
 
   /** Any broker can answer a Metadata or a FindCoordinator, for which an ApiVersions may only have opened the socket. */
-  private isAnsweredElsewhere({ call: { api }, sentAt }: Exchange): boolean {
-    return api.apiKey === 18 || ([3, 10].includes(api.apiKey) && this.client.answeredAt[api.apiKey]! >= sentAt)
+  private isAnsweredElsewhere({ call, sentAt }: Exchange): boolean {
+    const { apiKey } = call.api
+    const isForAnyBroker = apiKey === apiKeys.Metadata || apiKey === apiKeys.GroupCoordinator
+    return apiKey === apiKeys.ApiVersions || (isForAnyBroker && this.client.answeredAt[apiKey]! >= sentAt)
   }
 
   private noteQueueSize(queueSize: number): void {
