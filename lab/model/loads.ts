@@ -2,10 +2,11 @@
 
 import { weightOf } from '../../src/planner/input/weights'
 import type { Weights } from '../../src/planner/types'
+import { rounded } from '../../src/report/wording'
 import { groupBy, maxOf, sumOf } from '../../src/support/lists'
 import type { Owners } from '../../src/tools/scenario/play'
 import { partitionsOf, type Topic } from '../../src/tools/scenario/scenario'
-import { rangeText, rounded } from './wording'
+import { rangeText } from './wording'
 
 export type Loads = ReturnType<typeof loadsOf>
 

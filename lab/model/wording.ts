@@ -1,6 +1,6 @@
 /** The parts of a scenario as the page's users read and type them. */
 
-import { counted } from '../../src/report/wording'
+import { counted, rounded } from '../../src/report/wording'
 import { maxOf, minOf } from '../../src/support/lists'
 import type { Step, Topic } from '../../src/tools/scenario/scenario'
 
@@ -44,9 +44,6 @@ export function enumerate(names: readonly string[]): string {
   if (names.length > 5) return `${names[0]}, ${names[1]} … ${names.at(-1)} (${names.length})`
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
 }
-
-/** Shortens a weight or a load to three digits, but keeps all of its whole part. */
-export const rounded = (load: number): number => (load >= 100 ? Math.round(load) : Number(load.toPrecision(3)))
 
 /** The lowest and the highest figure, such as `3–5`, or one figure if they are equal. */
 export const rangeText = (figures: readonly number[]): string =>

@@ -1,14 +1,14 @@
 /** The entry point of live.html, served by `lab --group`. It shows a real group's assignment and logs its changes. */
 
 import { namesOf } from '../../src/planner/partition-lists'
-import { counted } from '../../src/report/wording'
+import { counted, rounded } from '../../src/report/wording'
+import { sumOf } from '../../src/support/lists'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import type { Change } from '../model/changes'
 import { deserialize, type History, observe, serialize } from '../model/history'
 import { loadsOf } from '../model/loads'
 import { nameOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
-import { rounded } from '../model/wording'
 import { draw } from './draw'
 import { hueOf, Legend, Rows, topicLabel } from './rows'
 
@@ -104,7 +104,7 @@ function LivePage({ since, latest, stable, change, log, moved }: History) {
 }
 
 function describeState({ at, state, protocol, weights, members, topics, lag }: Snapshot): string {
-  const partitions = Object.values(topics).reduce((sum, count) => sum + count, 0)
+  const partitions = sumOf(Object.values(topics))
   const size = [counted(members.length, 'member'), counted(partitions, 'partition')]
   return listed(
     state,

@@ -1,10 +1,11 @@
 /** A bar table that shows, for each strategy, how many partitions moved and how many paused in the whole scenario. */
 
+import { rounded } from '../../src/report/wording'
 import { groupBy } from '../../src/support/lists'
 import { partitionsOf } from '../../src/tools/scenario/scenario'
 import { type Cause, compare } from '../model/scores'
 import type { Outcome, Shortfall } from '../model/simulate'
-import { enumerate, rounded } from '../model/wording'
+import { enumerate } from '../model/wording'
 import { runs, state } from './state'
 
 /** kafkajs' default `sessionTimeout`, in seconds. The partitions of a crashed consumer wait that long for a rebalance. */

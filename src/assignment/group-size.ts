@@ -1,12 +1,12 @@
 import { typeOf } from '../cluster/failures'
 import type { Reporter } from '../report/reporter'
 
-/**
- * Kafka fails a round with UNKNOWN if it cannot store the group. Logs that, and returns true, if `error` is that one.
- * `failures` counts the rounds that have failed in a row.
- */
+/** Only the coordinator knows its limit for the group's state. It fails a round with UNKNOWN if that is exceeded. */
+export const isGroupTooLarge = (error: unknown): boolean => typeOf(error) === 'UNKNOWN'
+
+/** Returns whether it has logged. `failures` counts the rounds that have failed in a row. */
 export function logIfTooLarge(error: unknown, failures: number, reporter: Pick<Reporter, 'error'>): boolean {
-  if (typeOf(error) !== 'UNKNOWN') return false
+  if (!isGroupTooLarge(error)) return false
   reporter.error(
     'group-too-large',
     { failures },

@@ -36,8 +36,9 @@ interface Figure {
  * they have changed, the one that was off most first.
  */
 export function weightsByLoad(reporter: Pick<Reporter, 'warnOnce'>, { topics, members }: MeasuredGroup) {
-  const last = keptWeights(members)
-  const all = figuresOf({ topics, members }, last)
+  const reports = currentReports(members)
+  const last = keptWeights(reports)
+  const all = figuresOf(topics, reports, last)
   const total = sumOf(all.map(({ expected }) => expected))
   const limit = Math.max(minError, (maxError * total) / members.length)
   const together = readCoPartitioning({ topics, members })
@@ -46,7 +47,7 @@ export function weightsByLoad(reporter: Pick<Reporter, 'warnOnce'>, { topics, me
   const units = [...groupBy(all, unitOf).values()]
   let off = units.filter(unit => isOff(unit))
   // An overloaded member may have no single partition that stands out.
-  if (off.length === 0) off = overloadedIn(members, all).flatMap(({ own, noise }) => (isOff(own, noise) ? [own] : []))
+  if (off.length === 0) off = overloadedIn(reports, all).flatMap(({ own, noise }) => (isOff(own, noise) ? [own] : []))
   const worstFirst = off.flat().sort((a, b) => Math.abs(errorOf([b])) - Math.abs(errorOf([a])))
   const loadChanged = [...new Set(worstFirst.map(unitOf))]
   if (loadChanged.length === 0) return { weights: last, loadChanged }
@@ -76,14 +77,14 @@ function currentReports(members: readonly Member[]): LoadReport[] {
   return sorted.flatMap(({ load, lastGeneration }) => (load && (lastGeneration ?? -1) === generation ? load : []))
 }
 
-function keptWeights(members: readonly Member[]): Weights {
-  const kept = currentReports(members).map(({ weights }) => (weights ? parseWeights(weights) : 'unknown'))
+function keptWeights(reports: readonly LoadReport[]): Weights {
+  const kept = reports.map(({ weights }) => (weights ? parseWeights(weights) : 'unknown'))
   return kept.find(weights => weights !== 'unknown') ?? {}
 }
 
 /** A partition without a report, as with a new owner or one that lacks the option, is taken to be as its weight says. */
-function figuresOf({ topics, members }: MeasuredGroup, last: Weights): Figure[] {
-  const reported = currentReports(members)
+function figuresOf(topics: PlanRequest['topics'], reports: readonly LoadReport[], last: Weights): Figure[] {
+  const reported = reports
     .flatMap(({ partitions, isOverloaded }) => partitions.map(each => (isOverloaded ? { ...each, grain: 0 } : each)))
     .filter(({ topic, id }) => id < partitionsOf(topics, topic))
   const byName = new Map(reported.map(each => [nameOf(each.topic, each.id), each]))
@@ -102,9 +103,9 @@ function figuresOf({ topics, members }: MeasuredGroup, last: Weights): Figure[] 
 }
 
 /** The partitions of each overloaded member, and how far their sum may be off by chance. */
-function overloadedIn(members: readonly Member[], all: readonly Figure[]) {
+function overloadedIn(reports: readonly LoadReport[], all: readonly Figure[]) {
   const byName = new Map(all.map(each => [nameOf(each.topic, each.id), each]))
-  return currentReports(members)
+  return reports
     .filter(({ isOverloaded }) => isOverloaded)
     .map(({ partitions }) => ({
       own: partitions.flatMap(({ topic, id }) => byName.get(nameOf(topic, id)) ?? []),

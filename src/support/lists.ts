@@ -14,7 +14,11 @@ export function minOf(values: Iterable<number>, ceiling = Number.POSITIVE_INFINI
   return min
 }
 
-export const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0)
+export function sumOf(values: ArrayLike<number>): number {
+  let sum = 0
+  for (let i = 0; i < values.length; i++) sum += values[i]!
+  return sum
+}
 
 /** The first name that occurs for a second time, if any. */
 export function firstDuplicate(names: readonly string[]): string | undefined {

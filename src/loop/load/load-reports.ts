@@ -1,4 +1,4 @@
-import { typeOf } from '../../cluster/failures'
+import { isGroupTooLarge } from '../../assignment/group-size'
 import type { LoadReport, PartitionLoad } from '../../protocol'
 import type { Reporter } from '../../report/reporter'
 import { maxOf, sumOf } from '../../support/lists'
@@ -55,9 +55,8 @@ export class LoadReports {
     if (this.isOn) this.lowest = this.busy.atMost
   }
 
-  /** Only the coordinator knows its limit for the group's state. It answers a larger one with UNKNOWN. */
   syncFailed(error: unknown): void {
-    if (typeOf(error) !== 'UNKNOWN' || ++this.unstoredRounds < 2 || !this.isOn) return
+    if (!isGroupTooLarge(error) || ++this.unstoredRounds < 2 || !this.isOn) return
     this.silentUntil = now() + silentMs
     const message =
       'The coordinator cannot store the group, so this member leaves the measured weights out for an hour. If that recurs, raise max.message.bytes of the topic __consumer_offsets'

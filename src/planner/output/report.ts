@@ -1,4 +1,4 @@
-import { maxOf } from '../../support/lists'
+import { maxOf, sumOf } from '../../support/lists'
 import type { Input } from '../input'
 import { isWithheld, nobody } from '../input/claims'
 import { countByMember, type NumberedGroup } from '../input/numbered-group'
@@ -71,15 +71,15 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
     }
     for (let p = start[t]!; p < start[t + 1]!; p++) counts[plan[p]!] = 0
   })
-  const withheld = sum(withheldFrom)
-  const moved = plan.length - sum(kept) - withheld
+  const withheld = sumOf(withheldFrom)
+  const moved = plan.length - sumOf(kept) - withheld
   const underWay = handOvers && reportOnHandOvers(group, plan, handOvers)
   const isSpreadOptimal = isOptimal && !handOvers && !outcome.isByWeight && claims.revoking.size === 0
   return {
     strategy,
     members: members.length,
     partitions: plan.length,
-    kept: sum(kept),
+    kept: sumOf(kept),
     moved,
     transferred,
     unclaimed: moved - transferred,
@@ -117,10 +117,8 @@ function reportOnLoad({ group, owners, handOvers }: Outcome, weights: Float64Arr
   const aside = new Set(handOvers && [...handOvers.waiting, ...handOvers.leaving])
   const counted = group.classes.flatMap(({ topics, members }) => (topics.length > 0 ? members : []))
   const loads = counted.filter(m => !aside.has(m)).map(m => all[m]!)
-  return { heaviest: maxOf(loads, 0), mean: loads.reduce((total, load) => total + load, 0) / (loads.length || 1) }
+  return { heaviest: maxOf(loads, 0), mean: sumOf(loads) / (loads.length || 1) }
 }
-
-const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)
 
 /**
  * Returns an upper bound on how many partitions can stay with their owners in any plan with these partition `counts`.
@@ -129,7 +127,7 @@ const sum = (counts: Int32Array): number => counts.reduce((total, count) => tota
  */
 function mostKept(owned: Int32Array, counts: Int32Array): number {
   const [had, gets] = [owned.toSorted(), counts.toSorted()]
-  return sum(had.map((count, i) => Math.min(count, gets[i]!)))
+  return sumOf(had.map((count, i) => Math.min(count, gets[i]!)))
 }
 
 /**

@@ -1,13 +1,10 @@
 import { cooperativeName } from '../../protocol'
 import { list } from '../../report/log-lines'
-import { counted } from '../../report/wording'
+import { counted, rounded } from '../../report/wording'
 import { maxOf } from '../../support/lists'
 import { printable } from '../../support/printable'
 import type { Load } from './load'
 import type { GroupReport } from './report'
-
-/** Rounds a rate or a weight to three digits, but keeps all digits before the point. */
-export const short = (figure: number) => (figure >= 100 ? Math.round(figure) : Number(figure.toPrecision(3)))
 
 const concurrency =
   'First try a higher partitionsConsumedConcurrently in run(). That may be enough if your handlers mostly wait, as for a database.'
@@ -21,11 +18,11 @@ export function loadLines(load: Load, group: GroupReport): string[] {
     0,
   )
   const rows = members.map(({ memberId, perSecond, busiest }) => {
-    const partitions = busiest.map(each => `${each.partition} ${short(each.perSecond)}`).join(', ')
-    return `  ${printable(memberId).padEnd(width)}  ${`${short(perSecond)}`.padStart(7)}${partitions && `  busiest: ${partitions}`}`
+    const partitions = busiest.map(each => `${each.partition} ${rounded(each.perSecond)}`).join(', ')
+    return `  ${printable(memberId).padEnd(width)}  ${`${rounded(perSecond)}`.padStart(7)}${partitions && `  busiest: ${partitions}`}`
   })
   return [
-    `Records a second that arrived in ${seconds} s; the mean is ${short(load.meanPerSecond)}:`,
+    `Records a second that arrived in ${seconds} s; the mean is ${rounded(load.meanPerSecond)}:`,
     ...rows,
     '',
     ...adviceLines(load, group),
@@ -54,7 +51,7 @@ function adviceLines(load: Load, { protocol, isMeasured }: GroupReport): string[
         ? measuring
         : "Otherwise give all members cooperativeStickyAssignor({ weights: 'measured' }), which balances by handler time.",
     ]
-  const alone = limit && `${limit.partitions.join(' with ')} alone gets ${short(limit.perSecond)} records a second`
+  const alone = limit && `${limit.partitions.join(' with ')} alone gets ${rounded(limit.perSecond)} records a second`
   const remedy = 'spread its keys over more partitions, or make the handler faster'
   if (!advice)
     return [
@@ -63,7 +60,7 @@ function adviceLines(load: Load, { protocol, isMeasured }: GroupReport): string[
         : 'Weights would gain little: less than a tenth of the heaviest member’s load.',
     ]
   const [before, after] = [members[0]!.perSecond, advice.heaviestPerSecond]
-  const gain = `${Math.round(100 * (1 - after / before))}% off the heaviest member, from ${short(before)} to ${short(after)} records a second`
+  const gain = `${Math.round(100 * (1 - after / before))}% off the heaviest member, from ${rounded(before)} to ${rounded(after)} records a second`
   const assignor = protocol === cooperativeName ? 'cooperativeStickyAssignor()' : 'stickyAssignor()'
   if (Object.keys(advice.weights).length === 0)
     return [

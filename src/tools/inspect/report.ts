@@ -5,7 +5,7 @@ import { topicsTogether } from '../../planner/sticky/co-partitioning'
 import type { PartitionList, Weights } from '../../planner/types'
 import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
 import { list } from '../../report/log-lines'
-import { maxOf, minOf } from '../../support/lists'
+import { maxOf, minOf, sumOf } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
 import type { Deploy } from './deploy'
@@ -202,9 +202,7 @@ function verdictOn(group: LiveGroup, evenTopics: boolean) {
 }
 
 const weightOfAll = (weights: Weights, share: readonly PartitionList[]): number =>
-  share
-    .flatMap(({ topic, partitions }) => partitions.map(id => weightOf(weights, topic, id)))
-    .reduce((a, b) => a + b, 0)
+  sumOf(share.flatMap(({ topic, partitions }) => partitions.map(id => weightOf(weights, topic, id))))
 
 function notesOn({ state, protocol, members }: LiveGroup): string[] {
   if (state !== 'Stable' && members.length > 0)
@@ -231,5 +229,5 @@ function sumOfLags(lagsByTopic: ((number | null)[] | undefined)[]) {
   if (lagsByTopic.includes(undefined)) return null
   const lags = lagsByTopic.flat()
   const known = lags.filter(lag => typeof lag === 'number')
-  return { records: known.reduce((sum, lag) => sum + lag, 0), partitionsWithoutCommit: lags.length - known.length }
+  return { records: sumOf(known), partitionsWithoutCommit: lags.length - known.length }
 }

@@ -1,11 +1,11 @@
 import { type PartitionsByTopic, sizeOf } from '../../planner/partition-lists'
-import { counted, describePartitions } from '../../report/wording'
-import { maxOf } from '../../support/lists'
+import { counted, describePartitions, rounded } from '../../report/wording'
+import { maxOf, sumOf } from '../../support/lists'
 import { printable } from '../../support/printable'
 import { unreadReason } from '../kafkajs-round-robin'
 import { deployLines } from './deploy-text'
 import { literal } from './load'
-import { loadLines, short } from './load-text'
+import { loadLines } from './load-text'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { Surplus } from './surplus'
 import type { WhatIf } from './what-if'
@@ -33,7 +33,7 @@ const fields = (all: Record<string, string | readonly string[] | false | null>, 
 function groupLines(group: GroupReport): string[] {
   const { groupId, state, protocol, members, verdict, lag, notes } = group
   const counts = Object.values(group.topics)
-  const partitions = counts.reduce((sum, count) => sum + count, 0)
+  const partitions = sumOf(counts)
   const size = `${counted(partitions, 'partition')} in ${counted(counts.length, 'topic')}`
   return [
     `Group ${groupId}: ${[state, protocol, counted(members.length, 'member'), size].filter(Boolean).join(', ')}`,
@@ -68,7 +68,7 @@ function memberFields(member: MemberReport, { verdict, isMeasured }: GroupReport
     Subscribes: `${topics.join(', ') || 'nothing'}${rackId ? ` (rack ${rackId})` : ''}`,
     Unreadable: unreadable && `${unreadable}; ${effect}`,
     Assigned: countAndList(assigned),
-    Load: member.load !== null && `${short(member.load)}, by ${isMeasured ? 'measured ' : ''}weights`,
+    Load: member.load !== null && `${rounded(member.load)}, by ${isMeasured ? 'measured ' : ''}weights`,
     'Hand-over': handOver && handOverTexts[handOver],
     Incoming: sizeOf(incoming) > 0 && countAndList(incoming),
     Before: hasChanged && `${before}; ${generation}, ${claimed.held ? 'held' : 'released'} when it last joined`,
@@ -97,7 +97,7 @@ function judgementOf({ best, movesToBest, weight, unevenTopics, evensTopics, opt
   if (weight)
     return movesToBest === 0
       ? 'which is balanced by the group’s weights'
-      : `which is not balanced by the group’s weights: ${moves} would leave the heaviest member with ${short(weight.best)}`
+      : `which is not balanced by the group’s weights: ${moves} would leave the heaviest member with ${rounded(weight.best)}`
   if (!optimum)
     return `which is not optimal: ${moves} would give ${range(best)}${evensTopics ? ' and even topics' : ''}`
   if (surplus) return 'which is as even as it can be, but there are more members than partitions'
@@ -105,7 +105,7 @@ function judgementOf({ best, movesToBest, weight, unevenTopics, evensTopics, opt
 }
 
 const weightText = ({ heaviest, mean }: { heaviest: number; mean: number }) =>
-  `the heaviest member has ${short(heaviest)}, and the mean is ${short(mean)}`
+  `the heaviest member has ${rounded(heaviest)}, and the mean is ${rounded(mean)}`
 
 const noMeasuredWeights = 'no weights, as no rebalance has found a partition that stands out'
 
@@ -141,7 +141,7 @@ function surplusText(surplus: Surplus | null): string | null {
 function whatIfLines({ changes, answer, unread, evening, added, surplus, members }: WhatIf): string[] {
   const minimumMoves = Math.max(0, answer.minimumMoves - added)
   const { strategy, kept, moved, balance, withheld, rejectedClaims } = answer
-  const waiting = Object.values(withheld).reduce((sum, each) => sum + sizeOf(each), 0)
+  const waiting = sumOf(Object.values(withheld).map(sizeOf))
   const deferred = answer.handOver?.deferred ?? 0
   const moves = `${moved + waiting + deferred - added} of ${counted(kept + moved + waiting, 'partition')}`
   const minimum = evening > 0 ? `${minimumMoves - evening}, and even topics take ${evening} more` : minimumMoves

@@ -4,6 +4,7 @@ import { rebalanceEvents } from '../driver/events'
 import type { RunOptions, Service } from '../driver/service'
 import { partitionsOf } from '../kafka/protocol'
 import { range, sleep, sum } from './helpers'
+import { inPod, launch, stop } from './pods'
 import type { Testbed } from './testbed'
 
 export const minutes = (count: number) => sleep(count * 60_000)
@@ -73,22 +74,12 @@ export class Shop {
     const run: RunOptions = batchRecords
       ? { eachBatch, eachBatchAutoResolve: false }
       : { eachMessage: each => handle(each.partition, each.message) }
-    let hasStarted = false
-    void sim
-      .spawn(pod, { ...run, partitionsConsumedConcurrently: concurrency }, pod.name)
-      .then(() => (hasStarted = true))
-    await sim.until(() => hasStarted)
-    this.pods[index] = pod
+    this.pods[index] = await launch(sim, pod, { ...run, partitionsConsumedConcurrently: concurrency })
   }
 
-  async stop({ process, assignor, consumer }: Service) {
-    let hasStopped = false
-    process.run(async () => {
-      await assignor?.handOver()
-      await consumer.disconnect()
-      hasStopped = true
-    })
-    await this.sim.until(() => hasStopped)
+  async stop(pod: Service) {
+    await inPod(pod, () => pod.assignor?.handOver())
+    await stop(pod)
   }
 
   async deploy() {
