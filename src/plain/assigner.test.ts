@@ -1,3 +1,6 @@
+import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { expect, test } from '@jest/globals'
 import { fakeGroup, groupMember, joined, kafkaError, metadata, synced, t } from '../loop/group/testing/fake-group'
 import { pass } from '../loop/group/testing/fake-timers'
@@ -10,9 +13,9 @@ function start() {
   const reports: RebalanceReport[] = []
   const { reporter, broker } = fakeGroup({ onRebalance: report => reports.push(report) })
   broker.syncGroup.mockResolvedValue(synced(t(0)))
-  const cluster = { brokerPool: { metadata: metadata({ t: 4 }) }, connectionPoolBuilder: { build() {} } } as never
+  const cluster = { brokerPool: { metadata: metadata({ t: 4 }) }, connectionPoolBuilder: { build() {} } }
   const assigner = new PlainAssigner({
-    cluster,
+    cluster: cluster as never,
     life: {} as never,
     reporter,
     inBackground: unguarded,
@@ -37,7 +40,7 @@ function start() {
     await coordinator.syncGroup({ memberId: 'a', generationId } as never)
     return reports.at(-1)
   }
-  return { broker, assigner, coordinator, reports, join, heartbeat, roundLedBy }
+  return { cluster, broker, assigner, coordinator, reports, join, heartbeat, roundLedBy }
 }
 
 test('a plan whose SyncGroup failed is not reported with the next round', async () => {
@@ -82,4 +85,15 @@ test('a new leader reports that the former one has left, but not after a restart
   await coordinator.leaveGroup({} as never)
   expect(broker.leaveGroup).toHaveBeenCalledTimes(1)
   expect(await roundLedBy('a')).toMatchObject({ reason: 'first join', finished: { left: [] } })
+})
+
+test.each(['a', 'b'])('keeps no metadata that kafkajs has replaced, if %s leads', async leaderId => {
+  const { cluster, assigner, roundLedBy } = start()
+  await roundLedBy(leaderId)
+  const old = new WeakRef(cluster.brokerPool.metadata)
+  cluster.brokerPool.metadata = metadata({ t: 4 })
+  await setImmediate()
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc')()
+  expect([old.deref(), assigner.status().state]).toEqual([undefined, 'consuming'])
 })

@@ -17,8 +17,8 @@ interface LastRound {
   readonly terms: unknown
   /** The sizes of this member's topics for which the round's plan is right. Undefined until a SyncGroup has succeeded. */
   sizes?: number[]
-  /** kafkajs' metadata at the latest SyncGroup. */
-  metadata?: unknown
+  /** kafkajs' metadata at the latest SyncGroup. They list all partitions, so they must not outlive their next refresh. */
+  metadata?: WeakRef<object>
   /** Settles when `sizes` have been replaced by the numbers of assigned partitions. They are requested only once. */
   counting?: Promise<unknown>
 }
@@ -60,7 +60,7 @@ export class RepeatedRounds {
     const last = this.last?.joined.generationId === request.generationId ? this.last : null
     // kafkajs may have refreshed its metadata since a repeated join, and would take new partitions for assigned.
     if (last?.sizes && !this.fits(last)) throw joinAgain('A topic has changed')
-    if (last) last.metadata = this.metadata.latest
+    if (last && this.metadata.latest) last.metadata = new WeakRef(this.metadata.latest)
     const synced = await coordinator.syncGroup(request)
     if (last) last.sizes ??= sizes
     return synced
@@ -71,7 +71,7 @@ export class RepeatedRounds {
     // That makes all members drop their positions, which matters if the topic was recreated, and stop their fetches,
     // which can double records after a move.
     const { leaderId, memberId } = last.joined
-    if (leaderId === memberId && last.metadata !== this.metadata.latest) return false
+    if (leaderId === memberId && last.metadata?.deref() !== this.metadata.latest) return false
     if (!(await isCurrent(last, coordinator, request)) || last !== this.last) return false
     // A follower can notice that a topic has grown minutes after the group has rebalanced for that.
     if (!this.fits(last)) await (last.counting ??= this.countAssigned(last, coordinator, request).catch(() => {}))
