@@ -78,7 +78,7 @@ export class Starts {
 
   /** Notes that onPartitionsAssigned has begun. Returns the function that ends it, by calling `respond`. */
   called(member: Member, keys: string[], respond: (() => void) | undefined) {
-    for (const claim of this.claimsOf(member, keys)) claim.calls++
+    for (const claim of this.claimsOf(member, keys)) if (claim.calls++ === 0) claim.succeededAt = Infinity
     return () => {
       respond?.()
       for (const claim of this.claimsOf(member, keys))
@@ -142,8 +142,10 @@ export class Starts {
       const claim = new Claim(member, key, sim.clock.now)
       this.claims.push(claim)
       // A revoked partition stays until its start is settled. If it is assigned back meanwhile, that start still holds.
-      if (last?.member === member && member.isCooperative && this.chosenAt(last) === Infinity)
+      if (last?.member === member && member.isCooperative && this.chosenAt(last) === Infinity) {
+        Object.assign(claim, { hasNoOffset: last.hasNoOffset, succeededAt: last.succeededAt })
         for (const end of this.ends) if (end.claim === last) end.claim = claim
+      }
       if (sim.judges('strict')) this.awaitChoice(claim)
     }
   }
