@@ -72,7 +72,7 @@ export function validateOptions(factory: string, options: unknown): AssignorOpti
   if (problem)
     throw invalidOption(
       'weights',
-      `${factory}: ${problem}${typeof valid.weights === 'string' ? "; the only word is 'measured'" : ''}`,
+      `${factory}: ${problem}${typeof valid.weights === 'string' ? "; the only word is 'measured', for cooperativeStickyAssignor" : ''}`,
     )
   return { ...valid, weights: JSON.parse(JSON.stringify(valid.weights)) }
 }

@@ -8,8 +8,10 @@ import type { GroupReport } from './report'
 
 const concurrency =
   'First try a higher partitionsConsumedConcurrently in run(). That may be enough if your handlers mostly wait, as for a database.'
-const measuring =
-  'The group measures its weights by handler time, which says more than these rates, so set none by hand.'
+const measuring = (unmeasured: readonly string[]) =>
+  unmeasured.length > 0
+    ? `Only some members measure their load. Give weights: 'measured' to ${list(unmeasured)} too, and set no weights by hand.`
+    : 'The group measures its weights by handler time, which says more than these rates, so set none by hand.'
 
 export function loadLines(load: Load, group: GroupReport): string[] {
   const { seconds, members } = load
@@ -29,7 +31,7 @@ export function loadLines(load: Load, group: GroupReport): string[] {
   ]
 }
 
-function adviceLines(load: Load, { protocol, isMeasured }: GroupReport): string[] {
+function adviceLines(load: Load, { protocol, isMeasured, unmeasured }: GroupReport): string[] {
   const { finding, members, advice, limit } = load
   if (finding === 'grown')
     return [
@@ -39,7 +41,7 @@ function adviceLines(load: Load, { protocol, isMeasured }: GroupReport): string[
     return [
       `The sample of ${counted(load.records, 'record')} is too small or too unsteady to tell. Raise --seconds, or try at a busier time.`,
     ]
-  if (finding === 'measured') return [measuring]
+  if (finding === 'measured') return [measuring(unmeasured)]
   if (finding === 'slow')
     return [
       ...load.slow.map(
@@ -48,7 +50,7 @@ function adviceLines(load: Load, { protocol, isMeasured }: GroupReport): string[
       ),
       concurrency,
       isMeasured
-        ? measuring
+        ? measuring(unmeasured)
         : "Otherwise give all members cooperativeStickyAssignor({ weights: 'measured' }), which balances by handler time.",
     ]
   const alone = limit && `${limit.partitions.join(' with ')} alone gets ${rounded(limit.perSecond)} records a second`

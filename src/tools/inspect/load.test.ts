@@ -95,12 +95,18 @@ interface Setting {
   lags?: (number | null)[]
   sizes?: { t: number }
   each?: FakeMember
+  onlyA?: FakeMember
 }
 
 /** A group whose logs grow by these records with each request for their ends. */
-function growing(records: number[], a = [0, 1], b = [2, 3], { lags = [], sizes = { t: 4 }, each }: Setting = {}) {
+function growing(
+  records: number[],
+  a = [0, 1],
+  b = [2, 3],
+  { lags = [], sizes = { t: 4 }, each, onlyA }: Setting = {},
+) {
   const has = (t: number[]) => ({ topics: ['t'], assigned: { t }, ...each })
-  const broker = fakeCluster(sizes, groupOf({ a: has(a), b: has(b) }))
+  const broker = fakeCluster(sizes, groupOf({ a: { ...has(a), ...onlyA }, b: has(b) }))
   const ends = records.map(() => 100_000)
   const partitions = records.map((count, partition) => {
     const { [partition]: lag = 0 } = lags
@@ -200,6 +206,11 @@ test.each([
   expect(text).toMatch(/\nThe group measures its weights.*\n$/)
   expect(text).not.toMatch(/weights: |Weights would/)
   expect(text.includes('the pod are slow')).toBe(lags.length > 0)
+})
+
+test('a group in which only some members measure is told to complete that', async () => {
+  growing(skewed, undefined, undefined, { onlyA: measuring })
+  expect(await watch()).toMatch(/\nOnly some members measure their load\. Give weights: 'measured' to b\b.*\n$/)
 })
 
 test('gives no advice without all ends, or without members', async () => {

@@ -40,9 +40,11 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
   if (members.some(({ handOver }) => handOver)) notes.push('a hand-over is under way, so the balance is not final')
   for (const note of verdict ? notesOnUnassigned(verdict) : []) notes.push(note)
   const isMeasured = isMeasuredIn(group)
-  const lacking = group.members.flatMap(({ memberId, claims }) => (isMeasured && !claims.load ? memberId : []))
-  if (lacking.length > 0)
-    notes.push(`weights: 'measured' is missing on ${list(lacking)}. The group measures only while its leader has it`)
+  const unmeasured = group.members.flatMap(({ memberId, claims }) => (isMeasured && !claims.load ? memberId : []))
+  if (unmeasured.length > 0)
+    notes.push(
+      `weights: 'measured' is missing on ${list(unmeasured)}. The load of such a member is guessed, and as the leader it ignores all measurements`,
+    )
   const lag = sumOfLags(Object.entries(topics).map(([topic, count]) => (count > 0 ? lags.get(topic) : [])))
   const weights = group.weights ?? null
   const leader = stockLeaderOf(group)
@@ -54,6 +56,8 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
     weights,
     /** Whether the group has `weights: 'measured'`. Its `weights` are then null until it has found some. */
     isMeasured,
+    /** In such a group, the members that lack the option. */
+    unmeasured,
     /** The topics that the members' option of this name keeps together. */
     coPartitioned: coPartitionedIn({ topics: group.specs, members: readersOf(group) }),
     /** In a stock group, a member whose order of topics gives the current assignment. */

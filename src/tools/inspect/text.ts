@@ -107,17 +107,19 @@ function judgementOf({ best, movesToBest, weight, unevenTopics, evensTopics, opt
 const weightText = ({ heaviest, mean }: { heaviest: number; mean: number }) =>
   `the heaviest member has ${rounded(heaviest)}, and the mean is ${rounded(mean)}`
 
-const noMeasuredWeights = 'no weights, as no rebalance has found a partition that stands out'
+const noMeasuredWeights = ({ unmeasured }: GroupReport) =>
+  `no weights${unmeasured.length > 0 ? '' : ', as no rebalance has found a partition that stands out'}`
 
 const behindText = ({ topic, partition, records, memberId }: GroupReport['behind'][number]) =>
   `${topic}-${partition}: ${counted(records, 'record')}${memberId === null ? '' : `, on ${memberId}`}`
 
-function verdictFields(verdict: Verdict, { members, protocol, weights, isMeasured }: GroupReport) {
+function verdictFields(verdict: Verdict, group: GroupReport) {
+  const { members, protocol, weights, isMeasured } = group
   const { balance, unevenTopics, unassigned, assignedTwice, stray, weight } = verdict
   return {
     Balance: `${range(balance)} per member, ${judgementOf(verdict)}`,
     Weights: weight && weightText(weight),
-    Measured: isMeasured && weights !== 'unknown' && (weights ? literal(weights) : noMeasuredWeights),
+    Measured: isMeasured && weights !== 'unknown' && (weights ? literal(weights) : noMeasuredWeights(group)),
     Idle: surplusText(verdict.surplus),
     Uneven: unevenTopics.map(shares => `topic ${shares.topic}: ${range(shares)} per member`),
     Unassigned: countAndList(unassigned),

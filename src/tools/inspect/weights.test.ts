@@ -77,6 +77,7 @@ test('the weights of a leader without the option are not called measured', async
 test('names the members that do not measure, as one of them may lead', async () => {
   measured(measuring, {})
   expect((await inspectJson()).group!.notes).toEqual([expect.stringMatching(/'measured' is missing on b\b.*leader/)])
+  expect((await inspect()).stdout).toMatch(/^Measured +no weights$/m)
 })
 
 test.each(['current', 'joined'])('measured weights are predicted with and saved, from %s claims', async claims => {
