@@ -101,8 +101,10 @@ export class RunState {
   }
 
   /** Called after `pause()` or `resume()` of these partitions, or of the whole topic if there are no `ids`. */
-  pauseChanged(topic: string, ids: Iterable<number> = this.paused.get(topic) ?? []): void {
-    for (const id of ids) {
+  pauseChanged(topic: string, ids?: Iterable<number>): void {
+    // Its quiet partitions have to leave the next Fetch. A pass right now would be costly for a service that pauses often.
+    if (!ids) this.reviewedAt = Number.NEGATIVE_INFINITY
+    for (const id of ids ?? this.paused.get(topic) ?? []) {
       const state = this.partitions.get(nameOf(topic, id))
       if (state) this.wake(state)
       this.paused.get(topic)?.delete(id)

@@ -1,7 +1,7 @@
 // Handlers that ask for the same records again and again. They must get what the log holds by then, at no higher cost.
 import type { RunOptions, Service } from '../../driver/service'
 import { at, atLeast, atMost, below, none, range, sleep } from '../helpers'
-import { startPod, stop } from '../pods'
+import { inPod, startPod, stop } from '../pods'
 import type { Script, Scripts } from '../script'
 
 /** The handler pauses and seeks back at a record that it cannot handle, until compaction removes that record. */
@@ -84,6 +84,21 @@ const waitsForMore: Script = async testbed => {
   sim.check('fetches', pod.sent('Fetch').length, atMost(1.2))
 }
 
+/** The service pauses a topic whose partitions are all quiet. Then each gets a record, and ends a long poll if it can. */
+const quietArePaused: Script = async testbed => {
+  const sim = testbed({ partitions: 12 })
+  const pod = await startPod(sim, { eachMessage() {} }, { fromBeginning: true })
+  await sleep(10_000)
+  sim.send(0, 1)
+  await sleep(100)
+  await inPod(pod, () => pod.consumer.pause([{ topic: at(0).topic }]))
+  const before = pod.sent('Fetch').length
+  for (const id of range(12)) await sleep(200).then(() => sim.send(id, 1))
+  sim.check('laterFetches', pod.sent('Fetch').length - before, atMost(1))
+  await inPod(pod, () => pod.consumer.resume([{ topic: at(0).topic }]))
+  await sim.until(() => sim.committed[11] === 1)
+}
+
 /** The handler resolves nothing, as during an outage of its database. */
 const resolvesNothing: Script = async testbed => {
   const sim = testbed({ partitions: 6 })
@@ -156,6 +171,7 @@ const seeksOn: Script = async testbed => {
 export default {
   'refetches: retries by pause and seek go on beside backlogs': retriesBesideBacklogs,
   'refetches: eachBatch seeks on after a call that did nothing': seeksOn,
+  'refetches: a paused topic is not fetched': quietArePaused,
   'refetches: eachBatch resolves nothing': resolvesNothing,
   'refetches: a rate limit by pause and seek is lifted': limitIsLifted,
   'refetches: a record that blocks its partition is removed': poisonIsRemoved,
