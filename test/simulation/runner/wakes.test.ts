@@ -10,8 +10,8 @@ cleanEnvironment()
 
 /** For each event of the script, the statement that wakes the loop. What precedes it is the first group. */
 const wakes = {
-  pause: /(pauseChanged\(topic, ids = .*?)this\.wake\(state\)/s,
-  pauseOfTopic: /(pauseChanged\(topic, ids = )this\.paused\.get\(topic\)/,
+  pause: /(pauseChanged\(topic, ids\) .*?)this\.wake\(state\)/s,
+  pauseOfTopic: /(const id of ids \?\? )this\.paused\.get\(topic\)/,
   seek: /(class Seeks .*?)this\.run\.wake\(state\)/s,
   // The partition backs off after the former leader has refused it.
   election: /(class RunState .*?Alarm\(\(\) => )this\.wake\(\)/s,
