@@ -7,6 +7,14 @@ import { Callbacks } from './callbacks'
 import { Coordinator } from './coordinator'
 import { Partitions } from './partitions'
 
+/** What the service has shown of itself. A restart after a CRASH runs the same code, so this outlasts the run. */
+export interface Habits {
+  /** True once `eachBatch` has resolved its records out of order (see `ResolvedRecords`). */
+  isPool: boolean
+  /** True once a GROUP_JOIN listener has called `resume()` (see `LastingPauses`). */
+  resumesAtJoin: boolean
+}
+
 /** Creates the objects that exist once per kafkajs consumer, and are reused by every `consumer.run()` and restart. */
 export function createGroup(
   cluster: Cluster,
@@ -21,7 +29,9 @@ export function createGroup(
   const callbacks = new Callbacks(reporter, assignedCalls)
   /** For each partition that was given up since the last round, the last record that a handler got, and when. */
   const givenUp = new Map<string, Readonly<{ last: bigint; generation: number; wasAlone: boolean }>>()
-  return { ...assignment, cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, inBackground } as const
+  const habits: Habits = { isPool: false, resumesAtJoin: false }
+  const own = { cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, habits, inBackground }
+  return { ...assignment, ...own } as const
 }
 
 export type Group = ReturnType<typeof createGroup>

@@ -54,8 +54,8 @@ export class ConsumeLoop implements PartitionConsumer {
     // `update()` starts the handlers, so it is bound to `consumer.run()`'s async context. Otherwise a handler would
     // inherit the AsyncLocalStorage values of whatever woke the loop, such as an HTTP request that called `resume()`.
     const update = AsyncResource.bind(this.update)
-    const { cluster, coordinator, reporter, inBackground } = group
-    this.run = new RunState(service, membership, cluster, coordinator, reporter, inBackground, update, crash)
+    const { cluster, coordinator, reporter, habits, inBackground } = group
+    this.run = new RunState(service, membership, cluster, coordinator, reporter, habits, inBackground, update, crash)
     this.retries = new Retries(this.run)
     this.commits = new Commits(this.run)
     this.starts = new Starts(this.run, this.commits)

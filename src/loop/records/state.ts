@@ -5,6 +5,7 @@ import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
 import { now, timers } from '../../support/timing'
 import type { Coordinator } from '../group/coordinator'
+import type { Habits } from '../group/group'
 import type { Membership } from '../group/membership'
 import { CommitMetadata } from './commits/commit-metadata'
 import type { PartitionState } from './partition-state'
@@ -67,6 +68,7 @@ export class RunState {
     readonly cluster: Cluster,
     readonly coordinator: Coordinator,
     readonly reporter: Reporter,
+    readonly habits: Habits,
     readonly inBackground: InBackground,
     /** One pass of the consume loop: starts the offset lookups, Fetch requests and handlers that are due. */
     private readonly update: (changed: readonly PartitionState[], isAll: boolean) => void,

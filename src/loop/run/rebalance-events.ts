@@ -4,14 +4,17 @@ import { now, timers, within } from '../../support/timing'
 import type { Group } from '../group/group'
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import type { Rewinds } from '../records/positions/rewinds'
-import { chooseStartMs, type Starts } from '../records/positions/starts'
+import type { ConsumeLoop } from '../records/consume-loop'
+import { chooseStartMs } from '../records/positions/starts'
 import type { RunState } from '../records/state'
 import type { Events } from './events'
+import { LastingPauses, ownResumeMs } from './lasting-pauses'
+
+const nextTick = () => new Promise(resolve => timers.nextTick(resolve))
 
 /**
  * Emits kafkajs' events REBALANCING and GROUP_JOIN when the member's partitions, id or leadership have changed. Services
- * also rely on them in two other cases: after any round while they have paused a partition, which a listener may resume,
+ * also rely on them in two other cases: after any round, to resume a partition that they have paused (`LastingPauses`),
  * and around a time in which the member's session has run out, and others may have its partitions.
  *
  * The events are not simply emitted before and after each round, because listeners rely on these guarantees of stock
@@ -21,6 +24,8 @@ import type { Events } from './events'
  *   partition stays listed until its handler has returned.
  * - The next owner of a partition starts at the offset that a REBALANCING listener commits. So REBALANCING is emitted
  *   after the handler of a revoked partition has returned, and before the partition is released.
+ * - A commit that a REBALANCING listener has begun ends before GROUP_JOIN, because it precedes the JoinGroup. So the
+ *   listener may await it, and then set a flag or pause until GROUP_JOIN.
  * - A GROUP_JOIN listener that pauses, looks up offsets, seeks and resumes is done before it is called again. kafkajs
  *   does not reveal a listener's promise, so the events wait until what the last listeners have paused is resumed.
  */
@@ -35,8 +40,12 @@ export class RebalanceEvents {
   /** True if no heartbeat was acknowledged for a session timeout. GROUP_JOIN is not emitted until one is. */
   private isCutOff = false
   private readonly sessionEnd = new Alarm(() => this.group.inBackground(() => this.checkSession()))
-  /** True if a round has ended since the last GROUP_JOIN, while the service had paused one of the partitions. */
-  private wasPausedInRound = false
+  private readonly lastingPauses = new LastingPauses(
+    partition => this.records.service.isPaused(partition),
+    () => this.group.inBackground(() => this.update()),
+  )
+  /** True until the commits have ended that were pending when the listeners of the last REBALANCING returned. */
+  private awaitsCommits = false
   /** What the last GROUP_JOIN event has reported. */
   private told = { partitions: new Set<Partition>(), memberId: '', isLeader: false }
   /** Pending while the events wait for running handlers to return, or the handlers wait for the events' listeners. */
@@ -44,25 +53,27 @@ export class RebalanceEvents {
   /** What the listeners of the last GROUP_JOIN have paused before their first `await`, and how long that is awaited. */
   private pauses = { partitions: [] as Pick<Partition, 'topic' | 'id'>[], until: 0 }
   private isInGroupJoin = false
+  private readonly records: RunState
 
   constructor(
     private readonly events: Events,
     private readonly membership: Membership,
-    private readonly group: Pick<Group, 'partitions' | 'inBackground'>,
-    private readonly records: RunState,
-    private readonly rewinds: Rewinds,
-    private readonly starts: Pick<Starts, 'listed'>,
-  ) {}
+    private readonly group: Pick<Group, 'partitions' | 'habits' | 'inBackground'>,
+    private readonly loop: Pick<ConsumeLoop, 'run' | 'rewinds' | 'starts' | 'commits'>,
+  ) {
+    this.records = loop.run
+  }
 
   /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
   started(): void {
     this.emitGroupJoin()
-    this.rewinds.announced(this.told.partitions)
+    this.loop.rewinds.announced(this.told.partitions)
     this.checkSession()
   }
 
   stopped(): void {
     this.sessionEnd.clear()
+    this.lastingPauses.clear()
   }
 
   /** Called after each acknowledged heartbeat, and when the session would end without one. */
@@ -87,7 +98,8 @@ export class RebalanceEvents {
 
   joined(): void {
     this.awaitsRound = false
-    this.wasPausedInRound ||= this.inUse.some(each => this.records.service.isPaused(each))
+    if (this.records.isRunning)
+      this.lastingPauses.roundEnded(this.inUse, this.group.habits.resumesAtJoin ? 0 : ownResumeMs)
     this.checkSession()
     this.update()
   }
@@ -105,6 +117,8 @@ export class RebalanceEvents {
   /** Called after each `resume()`. A later pause of the same partitions is not the listener's. */
   resumed(): void {
     const { pauses, records } = this
+    this.group.habits.resumesAtJoin ||= this.isInGroupJoin
+    this.lastingPauses.resumed()
     if (pauses.partitions.length === 0) return
     pauses.partitions = now() < pauses.until ? pauses.partitions.filter(each => records.service.isPaused(each)) : []
     this.membership.changed.notify()
@@ -127,11 +141,13 @@ export class RebalanceEvents {
   }
 
   private update(): void {
+    if (this.awaitsCommits) this.membership.changed.notify()
     if (this.isDue && !this.emitting) this.group.inBackground(() => (this.emitting = this.emitWhileDue()))
   }
 
   private async emitWhileDue(): Promise<void> {
-    const { events, rewinds, membership } = this
+    const { events, membership } = this
+    const { rewinds } = this.loop
     do {
       // Handlers go on during this wait. If only REBALANCING is due, the group's round would wait too.
       if (this.awaitsListener && !this.isAway)
@@ -140,30 +156,51 @@ export class RebalanceEvents {
         !membership.options.serviceKeepsUncommittedRecords &&
         (events.hasListeners('consumer.rebalancing') || events.hasListeners('consumer.group_join'))
       if (mayDiscard) await rewinds.finishCalls()
-      if (this.records.isRunning) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
+      if (this.records.isRunning) await (mayDiscard ? rewinds.around(() => this.emit(true)) : this.emit(false))
     } while (this.isDue)
     rewinds.announced(this.told.partitions)
     this.emitting = undefined
     membership.changed.notify()
   }
 
-  private async emit(): Promise<void> {
-    const { rejoinReason, lastRound } = this.membership
-    if (!this.isRebalancing)
-      this.events.rebalancing(this.isCutOff ? 'the session has run out' : (rejoinReason ?? lastRound!.reason))
+  /** @param areHandlersHeld whether `Rewinds` keeps handlers from starting, so that GROUP_JOIN can wait */
+  private async emit(areHandlersHeld: boolean): Promise<void> {
+    const { events, membership, records } = this
+    const { rejoinReason, lastRound } = membership
+    const isNew = !this.isRebalancing
+    if (isNew) events.rebalancing(this.isCutOff ? 'the session has run out' : (rejoinReason ?? lastRound!.reason))
     this.isRebalancing = true
     // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished,
     // and no I/O callback has had a chance to resume a handler between the two events.
-    await new Promise(resolve => timers.nextTick(resolve))
+    await nextTick()
+    if (isNew && areHandlersHeld && events.hasListeners('consumer.rebalancing')) this.followCommits()
+    if (this.awaitsCommits) {
+      await membership.changed.until(() => !this.awaitsCommits || this.isAway || !records.isRunning)
+      if (!records.isRunning) return
+    }
     if (!this.isAway && !this.awaitsListener) this.emitGroupJoin()
+  }
+
+  /** Later commits are not awaited, or a service that is always committing would never get its GROUP_JOIN. */
+  private followCommits(): void {
+    const ended = this.loop.commits.manualCommitsEnded()
+    if (!ended) return
+    this.awaitsCommits = true
+    this.group.inBackground(async () => {
+      // By the next tick, the listener has run the code that follows its `await`.
+      await ended.then(nextTick)
+      this.awaitsCommits = false
+      this.membership.changed.notify()
+    })
   }
 
   private emitGroupJoin(): void {
     const { inUse } = this
     const round = this.membership.lastRound!
-    this.isRebalancing = this.wasPausedInRound = false
+    this.isRebalancing = false
+    this.lastingPauses.clear()
     this.told = { partitions: new Set(inUse), memberId: round.memberId, isLeader: round.leaderId === round.memberId }
-    this.starts.listed(inUse)
+    this.loop.starts.listed(inUse)
     this.pauses = { partitions: [], until: now() + chooseStartMs }
     this.isInGroupJoin = true
     this.events.groupJoin(round, inUse)
@@ -182,7 +219,7 @@ export class RebalanceEvents {
   private get isDue(): boolean {
     if (!this.records.isRunning) return false
     if (this.isRebalancing) return !this.isAway
-    if (this.isCutOff || this.wasPausedInRound) return true
+    if (this.isCutOff || this.lastingPauses.areDue) return true
     const { inUse, told } = this
     const { memberId, leaderId } = this.membership.lastRound!
     if (memberId !== told.memberId || (leaderId === memberId) !== told.isLeader) return true

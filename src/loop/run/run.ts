@@ -54,8 +54,7 @@ export class Run {
     this.membership = new Membership(group, settings.group, options)
     this.loop = new ConsumeLoop(serviceOf(runner, settings, modules, this.events), this.membership, group, this.failed)
     this.records = this.loop.run
-    const { rewinds, starts } = this.loop
-    this.rebalanceEvents = new RebalanceEvents(this.events, this.membership, group, this.records, rewinds, starts)
+    this.rebalanceEvents = new RebalanceEvents(this.events, this.membership, group, this.loop)
     this.member = new Member(this.membership, group, this.loop, {
       joining: reason => this.rebalanceEvents.joining(reason),
       joined: (round, assignedTopics) => this.joined(round, assignedTopics),

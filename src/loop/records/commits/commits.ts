@@ -17,6 +17,8 @@ export class Commits {
   private readonly dirty = new Set<PartitionState>()
   /** Every partition whose position may differ from its committed offset. `uncommitted()` removes those that do not. */
   private readonly maybeUncommitted = new Set<PartitionState>()
+  /** The manual commits that have not ended, each as the promise that its caller waits for. */
+  private readonly manual = new Set<Promise<unknown>>()
   private lastCommitAt = now()
 
   constructor(private readonly run: RunState) {
@@ -209,8 +211,19 @@ export class Commits {
     this.lastCommitAt = now()
     const commits = topics.flatMap(({ topic, partitions }) => partitions.map(entry => this.addExplicit(topic, entry)))
     this.queue.send()
-    await Promise.all(commits)
+    const all = Promise.all(commits)
+    this.manual.add(all)
+    try {
+      await all
+    } finally {
+      this.manual.delete(all)
+    }
     this.lastCommitAt = now()
+  }
+
+  /** Resolves when the manual commits that are pending now have succeeded or failed. Undefined if there are none. */
+  manualCommitsEnded(): Promise<unknown> | undefined {
+    return this.manual.size > 0 ? Promise.allSettled(this.manual) : undefined
   }
 
   private async addExplicit(topic: string, entry: PartitionOffset): Promise<void> {

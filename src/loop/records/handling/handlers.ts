@@ -119,13 +119,15 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const { cursor } = state
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
-    const resolved = (this.resolved = new ResolvedRecords(batch.messages))
+    const resolved = (this.resolved = new ResolvedRecords(batch.messages, run.habits))
     state.committed.delivering(cursor.knownPosition, afterLast)
-    await run.service.eachBatch!({
+    let isAbandoned = false
+    const payload = {
       batch,
       heartbeat,
       pause,
       resolveOffset: (offset: unknown) => {
+        if (isAbandoned) return
         const next = offsetOf({ offset }) + 1n
         resolved.add(next - 1n)
         // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves
@@ -138,7 +140,16 @@ export class HandlerTurn implements Turn {
       // A revoked partition is not reported as stale while the member can still commit it. Some services skip a stale
       // batch but resolve its last offset anyway. Committing that offset would lose the skipped records.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
-    })
+    }
+    try {
+      await run.service.eachBatch!(payload)
+    } finally {
+      // A pool that was told to stop may never finish the records that it has passed over, so the partition goes on at
+      // the first of them. Its other work may still run, and must not move the position past them again.
+      isAbandoned = run.habits.isPool && (this.wasInterrupted || this.wasToldToReturn)
+      const gap = isAbandoned ? resolved.gap : null
+      if (gap !== null && cursor.isPast(gap)) this.resolve(gap)
+    }
     const isFinished = !this.wasToldToReturn && (!this.mayHaveStopped || resolved.isWholeBatch)
     if (run.service.eachBatchAutoResolve && isFinished) commits.resolve(state, rest.nextOffset)
     run.handledAt = now()
@@ -238,7 +249,7 @@ export class HandlerTurn implements Turn {
     const hasRebalanced = membership.syncedAt > stoppedAt || partition.phase === 'draining'
     if (hasRebalanced && this.progressAt - stoppedAt >= graceMs) return true
     if (partition.phase !== 'draining') return partition.phase === 'gone'
-    if (!this.hasResolved || this.resolved?.hasGaps) return now() - membership.revokedAllAt >= graceMs
+    if (!this.hasResolved || this.resolved!.gap !== null) return now() - membership.revokedAllAt >= graceMs
     if (this.run.service.autoCommit) return true
     this.revokedAt ??= now()
     return cursor.position === this.commits.committedOffset(this.state) || now() - this.revokedAt >= graceMs
