@@ -190,6 +190,7 @@ export function fakeRun(options: Options = {}) {
     cluster as never,
     coordinator as never,
     reporter as never,
+    { isPool: false, resumesAtJoin: false },
     unguarded,
     update,
     crash,
