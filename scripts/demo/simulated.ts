@@ -96,7 +96,8 @@ class SimulatedGroup implements Group {
   }
 
   private async until(what: string, holds: () => boolean): Promise<void> {
-    if (!Number.isFinite(await this.sim.until(holds))) throw new Error(`${this.name}: expected ${what}, but gave up`)
+    if (!Number.isFinite(await this.sim.timeUntil(holds)))
+      throw new Error(`${this.name}: expected ${what}, but gave up`)
   }
 }
 

@@ -39,6 +39,11 @@ export function* judge(name: string, stock: Testbed, ours: Testbed): Iterable<Fi
   for (const [figure, expected] of ours.expected) {
     const [theirs, mine] = [stock.figures[figure], ours.figures[figure]]
     const isPredicate = typeof expected === 'function'
+    // A predicate that takes a second parameter reads stock's figure, as those of atMost() and atLeast() do.
+    if (stock === ours && (expected === asStock || (isPredicate && expected.length > 1)))
+      yield { kind: name, text: `${figure}: a script without stock cannot compare with stock; give a value or a limit` }
+    // That is the Math.max() of an empty list, which would be below every limit.
+    if (mine === Number.NEGATIVE_INFINITY) yield { kind: name, text: `${figure}: nothing was measured` }
     const holds = (value: unknown) => {
       if (isPredicate) return typeof value === 'number' && expected(value, Number(theirs))
       return same(value, expected === asStock ? theirs : expected)

@@ -228,18 +228,25 @@ export class Testbed extends Simulation {
     this.group.leave({ memberId: id, instanceId: null })
   }
 
-  /** Waits until `holds()` returns true. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
+  /** Waits until `holds()` returns true, and resolves to the virtual ms that this took. Rejects after `limitMs`. */
   until(holds: () => boolean, limitMs = 60_000): Promise<number> {
+    // The error is created here, so that its stack names the caller.
+    const error = new Error(`this has not come true within ${limitMs} ms: ${holds}`)
+    return new Promise((resolve, reject) => this.poll(holds, limitMs, resolve, () => reject(error)))
+  }
+  /** Like `until()`, but resolves to Infinity after `limitMs`. It is for a figure that may be "never", as with stock. */
+  timeUntil(holds: () => boolean, limitMs = 60_000): Promise<number> {
+    return new Promise(resolve => this.poll(holds, limitMs, resolve, () => resolve(Number.POSITIVE_INFINITY)))
+  }
+  private poll(holds: () => boolean, limitMs: number, onTrue: (ms: number) => void, onLimit: () => void) {
     const since = this.now
-    return new Promise(resolve => {
-      const check = () => {
-        const ms = this.now - since
-        if (holds()) resolve(Math.round(ms))
-        else if (ms > limitMs) resolve(Number.POSITIVE_INFINITY)
-        else setTimeout(check, 5 + ms / 100)
-      }
-      check()
-    })
+    const check = () => {
+      const ms = this.now - since
+      if (holds()) onTrue(Math.round(ms))
+      else if (ms > limitMs) onLimit()
+      else setTimeout(check, 5 + ms / 100)
+    }
+    check()
   }
   /** Waits for `promise`. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
   time(promise: Promise<unknown>, limitMs = 60_000): Promise<number> {

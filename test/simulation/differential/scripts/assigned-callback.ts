@@ -11,8 +11,7 @@ const storeIsAway = () => fail('the database is away')
 const ownOffsets =
   (fault: () => unknown, retries: number): Script =>
   async testbed => {
-    const why = 'the offsets are in the store'
-    const sim = testbed({ records: 200, breaks: { lost: why, skipped: why, repeatedAfterCommit: why } })
+    const sim = testbed({ records: 200 })
     let [stored, reads] = [100, 0]
     const onPartitionsAssigned = async () => {
       if (reads++ === 0) await fault()
@@ -95,8 +94,7 @@ const comesBack =
  * that has just committed. The second call is for a partition that comes back after a visit to another member.
  */
 const offsetChangesInTheCall: Script = async testbed => {
-  const why = 'another client commits'
-  const sim = testbed({ partitions: 2, breaks: { lost: why, skipped: why, repeatedAfterCommit: why } })
+  const sim = testbed({ partitions: 2 })
   let gains = 0
   const service = serviceWith(sim, async (_, ids) => {
     await sleep(1000)
@@ -166,7 +164,7 @@ const scripts: Scripts = {
     await sleep(60_000)
     sim.expect({ handled: 0, committed: [-1, -1], members: 1 })
     void sim.start({}, quick)
-    sim.check('moveMs', await sim.until(() => sim.handled.length === 5), below(3000))
+    sim.check('moveMs', await sim.timeUntil(() => sim.handled.length === 5), below(3000))
     sim.check('stopMs', await sim.time(service.consumer.disconnect()), below(1000))
     await sleep(5000)
     sim.check('reason', service.status!.reason, 'stopped')

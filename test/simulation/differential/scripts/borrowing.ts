@@ -99,7 +99,7 @@ const cases: Record<string, (fault: Fault) => Script> = {
   'gains partitions on brokers that it has not fetched from for minutes': survives(sim => visit(sim, 130_000)),
   'seeks to the start of a partition': survives(async (sim, { consumer }) => {
     consumer.seek(at(-2, 1))
-    sim.check('repeatsAfterMs', await sim.until(() => sim.duplicates > 0), below(6000))
+    sim.check('repeatsAfterMs', await sim.timeUntil(() => sim.duplicates > 0), below(6000))
   }),
   'hands its partitions over': survives(handOver, { assignor: { version: '1' } }),
   'hands over on a single socket': survives((sim, service) => failOver(sim).then(() => handOver(sim, service)), {
@@ -198,7 +198,7 @@ const cases: Record<string, (fault: Fault) => Script> = {
       await failOver(sim)
       endTraffic()
       sim.fill(50)
-      sim.check('drainedAfterMs', await sim.until(() => sim.unhandled === 0), below(2000))
+      sim.check('drainedAfterMs', await sim.timeUntil(() => sim.unhandled === 0), below(2000))
       sim.expect({ duplicates: 0, committed: sim.cluster.partitions.map(({ end }) => end) })
     }),
 }

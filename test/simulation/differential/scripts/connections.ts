@@ -44,7 +44,7 @@ function swapsAddress(id: 1 | 2): Script {
     await sleep(3000)
     isSwapped = false
     sim.send()
-    sim.check('committedAfterMs', await sim.until(() => sim.committed[0] === 1), below(10_000))
+    sim.check('committedAfterMs', await sim.timeUntil(() => sim.committed[0] === 1), below(10_000))
     sim.expect({ crashes: 0 })
   })
 }
@@ -125,7 +125,7 @@ export default {
     await sleep(100_000)
     sim.network.refusals.set(service.name, sim.now + 60_000)
     const second = await sim.start()
-    sim.check('joinedAfterMs', await sim.until(() => second.assigned.length === 6), below(3000))
+    sim.check('joinedAfterMs', await sim.timeUntil(() => second.assigned.length === 6), below(3000))
     await sleep(120_000)
     await sim.start()
     await sleep(20_000)
@@ -206,7 +206,7 @@ export default {
       return { what: 'request', silently: true }
     }
     void late.start()
-    sim.check('joinedAfterMs', await sim.until(() => late.assigned.length > 0, 900_000), below(20_000))
+    sim.check('joinedAfterMs', await sim.timeUntil(() => late.assigned.length > 0, 900_000), below(20_000))
   }),
 
   'throttled authentication ends no running member': withoutStock(async testbed => {

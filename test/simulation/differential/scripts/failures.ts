@@ -16,7 +16,7 @@ function resetConnections({ network }: Testbed) {
 /** Produces one record and resolves to the ms until the consumer commits it (Infinity if not within a minute). */
 function timeToCommit(sim: Testbed) {
   sim.send()
-  return sim.until(() => sim.committed[0] === sim.sent)
+  return sim.timeUntil(() => sim.committed[0] === sim.sent)
 }
 
 /** Builds a test in which the first record after `disturb` must be committed within `limitMs`, without a CRASH. */
@@ -55,7 +55,7 @@ function refuses(subject: string, what: keyof Testbed['cluster']['refusals'], er
       await sim.start({}, withPassword)
       await timeToCommit(sim)
       refuse(sim)
-      sim.check('ms', await sim.until(() => sim.crashes > 0), below(30_000))
+      sim.check('ms', await sim.timeUntil(() => sim.crashes > 0), below(30_000))
       const [crash] = sim.emitted('CRASH')
       sim.check('crash', [crash?.error.name, crash?.restart], asStock)
       sim.check('hasReason', reason.test(crash?.error.message ?? ''), true)
@@ -162,7 +162,7 @@ export default {
       if (api === 'JoinGroup' && !isComplete()) Object.defineProperty(link, 'isBlackholed', { get: isComplete })
     }
     await sim.start({}, quick)
-    const ms = await sim.until(() => sim.services.every(({ assigned }) => assigned.length === 1))
+    const ms = await sim.timeUntil(() => sim.services.every(({ assigned }) => assigned.length === 1))
     sim.check('ms', ms, below(quick.sessionTimeout))
   },
 
@@ -175,7 +175,7 @@ export default {
     await timeToCommit(sim)
     sim.cluster.kill(follower!)
     sim.send()
-    sim.check('ms', await sim.until(() => sim.handled.length === 2, 5000), below(3000))
+    sim.check('ms', await sim.timeUntil(() => sim.handled.length === 2, 5000), below(3000))
   },
 
   'a member that is cut off for longer than its session stops within seconds, so little is repeated': async testbed => {

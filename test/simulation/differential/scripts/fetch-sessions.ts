@@ -94,7 +94,7 @@ const catchUp: Script = async testbed => {
     if (api === 'Fetch' && !response && request.sessionEpoch === 0) opened++
   }
   await sim.start({ eachBatch: () => sleep(20) }, { maxBytes: 20_000, maxBytesPerPartition: 2000 })
-  sim.check('ms', await sim.until(() => sim.committed.every(offset => offset === 50)), below(60_000))
+  sim.check('ms', await sim.timeUntil(() => sim.committed.every(offset => offset === 50)), below(60_000))
   sim.check('sessionsOpened', opened, below(4))
 }
 
@@ -132,7 +132,7 @@ const quietPartitions =
       consumer.pause(topics)
       await sleep(cluster.random.logUniform(1, 30_000)).then(() => sim.send(id))
       await sleep(cluster.random.logUniform(1, 12_000)).then(() => consumer.resume(topics))
-      return sim.until(() => sim.unhandled === 0)
+      return sim.timeUntil(() => sim.unhandled === 0)
     }
     /** An event that makes the consumer deliver a record resolves with how long that took. */
     const events: Record<string, (partition: Partition) => unknown> = {
@@ -141,7 +141,7 @@ const quietPartitions =
       seek: ({ id, end }) => {
         const { duplicates } = sim
         consumer.seek(at(end - 1, id))
-        return sim.until(() => sim.duplicates > duplicates)
+        return sim.timeUntil(() => sim.duplicates > duplicates)
       },
       election: partition => cluster.moveLeader(partition, cluster.random.pick(partition.replicas)),
       eviction: ({ leader }) => cluster.broker(leader).sessions.clear(),
@@ -154,7 +154,7 @@ const quietPartitions =
         waitMs = Math.max(waitMs, Number((await happen(partition)) ?? 0))
         for (const _ of range(2)) {
           sim.send(partition.id)
-          waitMs = Math.max(waitMs, await sim.until(() => sim.unhandled === 0))
+          waitMs = Math.max(waitMs, await sim.timeUntil(() => sim.unhandled === 0))
         }
       }
       sim.check(`waitMs after ${name}`, waitMs, below(2000))

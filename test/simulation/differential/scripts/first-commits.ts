@@ -7,9 +7,7 @@ import type { Script, Scripts } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
 type Loop = 'cooperative' | 'eager'
-const why = 'the script counts that itself'
-const breaks = { lost: why, skipped: why, repeatedWithoutCause: why }
-const setupOf = (loop: Loop): Setup => ({ brokers: 3, breaks, assigner: loop === 'cooperative' ? loop : 'sticky' })
+const setupOf = (loop: Loop): Setup => ({ brokers: 3, assigner: loop === 'cooperative' ? loop : 'sticky' })
 const none = (ours: number) => ours === 0
 const endsOf = (sim: Testbed) => sim.cluster.partitions.map(({ end }) => end)
 
@@ -33,7 +31,14 @@ async function startPod(sim: Testbed, run: RunOptions = {}, options?: ServiceOpt
 const newGroup =
   (loop: Loop, setup: Setup, group: NewGroup): Script =>
   async testbed => {
-    const sim = testbed({ ...setupOf(loop), partitions: 12, records: 10, ...setup })
+    const why = 'the group starts at the end of growing logs, and the script counts the records from there on'
+    const sim = testbed({
+      ...setupOf(loop),
+      partitions: 12,
+      records: 10,
+      breaks: { lost: why, skipped: why },
+      ...setup,
+    })
     sim.check('skipped', await skippedByNewGroup(sim, group), none)
   }
 

@@ -59,13 +59,13 @@ const killedLongAfterABlock =
     old.process.run(() => void old.assignor!.handOver())
     await sleep(2000)
     old.process.kill()
-    sim.check('pauseMs', await sim.until(() => other.assigned.length === 2), below(10_000))
+    sim.check('pauseMs', await sim.timeUntil(() => other.assigned.length === 2), below(10_000))
   }
 
 /** The service seeks past a record at which its handler has thrown three times. `meanwhile` comes ten minutes later. */
 const afterPoison = (meanwhile?: (sim: Testbed) => unknown) =>
   withoutStock(async testbed => {
-    const sim = testbed({ records: 1, breaks: { lost: 'the record is skipped', skipped: 'the record is skipped' } })
+    const sim = testbed({ records: 1 })
     let calls = 0
     const eachMessage = () => {
       if (++calls > 3) return sleep(3000)

@@ -198,7 +198,7 @@ export default {
       batch.messages.length >= 10 && resolveOffset(batch.lastOffset())
     await sim.start({ eachBatch, eachBatchAutoResolve: false })
     sim.stream(50)
-    sim.check('ms', await sim.until(() => sim.committed[0]! >= 20, 3000), below(1500))
+    sim.check('ms', await sim.timeUntil(() => sim.committed[0]! >= 20, 3000), below(1500))
   },
 
   'resolveOffset() takes effect after the handler has returned': async testbed => {
@@ -286,6 +286,6 @@ export default {
     const sim = testbed({ records: 1 })
     const service = await sim.start({ eachMessage: () => fail('a poison record') }, { retry: { retries: 100 } })
     const isNamed = () => /its handler fails: .*a poison record/.test(service.status?.reason ?? '')
-    sim.check('ms', await sim.until(isNamed, 400_000), below(400_000))
+    sim.check('ms', await sim.timeUntil(isNamed, 400_000), below(400_000))
   }),
 } satisfies Scripts

@@ -13,7 +13,7 @@ const demotedLeader =
     partition.stuckAt.set(partition.leader, partition.end)
     sim.cluster.moveLeader(partition, (partition.leader % 3) + 1)
     sim.send()
-    sim.check('waitMs', await sim.until(() => sim.unhandled === 0, 400_000), below(6000))
+    sim.check('waitMs', await sim.timeUntil(() => sim.unhandled === 0, 400_000), below(6000))
     sim.expect({ duplicates: 0, crashes: 0 })
   }
 

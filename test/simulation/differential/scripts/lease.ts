@@ -179,7 +179,7 @@ export default {
       sim.network.cuts.set(`${name}-b1`, sim.now + 25_000).set(`${name}-b2`, sim.now + 6000)
       await sleep(6000)
       const before = records
-      sim.check('goesOnAfterMs', await sim.until(() => records > before), below(2000))
+      sim.check('goesOnAfterMs', await sim.timeUntil(() => records > before), below(2000))
     },
   ),
 

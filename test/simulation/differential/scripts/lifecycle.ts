@@ -75,7 +75,7 @@ function failsInOutage(name: string, fault: string, isRestarting: boolean): Scri
     await sleep(20_000)
     isOutage = false
     sim.send()
-    sim.check('ms', await sim.until(() => sim.committed[0] === 2), below(15_000))
+    sim.check('ms', await sim.timeUntil(() => sim.committed[0] === 2), below(15_000))
     sim.check('crashes', sim.crashes, below(isRestarting ? 10 : 1))
     sim.check('warnings', service.lines.filter(({ event }) => event === 'cannot-connect').length, 1)
   }

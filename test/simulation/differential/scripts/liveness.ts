@@ -136,6 +136,6 @@ export default {
     await sleep(1000)
     sim.cluster.kill(sim.cluster.broker(1))
     const limitMs = service.status ? 400_000 : 0
-    sim.check('unhealthyAfterMs', await sim.until(() => service.status?.healthy === false, limitMs), Infinity)
+    sim.check('unhealthyAfterMs', await sim.timeUntil(() => service.status?.healthy === false, limitMs), Infinity)
   },
 } satisfies Scripts

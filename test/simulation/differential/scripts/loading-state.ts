@@ -36,7 +36,7 @@ const storeOutage =
 const oneBadPartition =
   (pods: number, bad: number): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 6, breaks: { lost: 'one partition is never read' } })
+    const sim = testbed({ partitions: 6 })
     const load: Load = ids => (ids.includes(bad) ? fail('the snapshot is damaged') : sleep(20))
     await Promise.all(range(pods).map(() => stateful(sim, load, { maxWaitTimeInMs: 1000 }).start()))
     const end = sim.stream(500)
@@ -57,7 +57,7 @@ const oneBadPartition =
 const firstLoadsThrow =
   (failures: number, error: Error, options: ServiceOptions, expected: { crashes: number; unhandled: number }): Script =>
   async testbed => {
-    const sim = testbed({ records: 5, breaks: { lost: 'the consumer may end' } })
+    const sim = testbed({ records: 5 })
     let loads = 0
     await stateful(sim, () => loads++ < failures && Promise.reject(error), { ...quick, ...options }).start()
     await sleep(120_000)
@@ -114,7 +114,7 @@ const hangWithLimit =
 
 /** Without maxPollIntervalMs, either the records are read or the liveness probe fails, as with a handler that hangs. */
 const hangWithoutLimit: Script = async testbed => {
-  const sim = testbed({ partitions: 4, breaks: { lost: 'the pod waits for its restart' } })
+  const sim = testbed({ partitions: 4 })
   const { service } = await hangsOnce(sim, {})
   const end = sim.stream(1000)
   await sleep(420_000).then(end)
@@ -161,11 +161,7 @@ const recordsDuringTheLoad =
 
 /** A callback that commits an offset has always chosen the start by that. */
 const commitInTheCallback: Script = async testbed => {
-  const why = 'the service commits an offset of its own'
-  const sim = testbed({
-    records: 10,
-    breaks: { lost: why, skipped: why, repeatedAfterCommit: why, commitWentBack: why },
-  })
+  const sim = testbed({ records: 10, breaks: { commitWentBack: 'the service commits an offset of its own' } })
   const load = () => sleep(2000).then(() => pod.service.consumer.commitOffsets([at(7)]))
   const pod: ReturnType<typeof stateful> = stateful(sim, load, { fromBeginning: false })
   await pod.start()
@@ -213,7 +209,7 @@ const stopDuringRetries: Script = async testbed => {
 
 /** A liveness probe that watches the HEARTBEAT event. */
 const heartbeatEvents: Script = async testbed => {
-  const sim = testbed({ records: 1, breaks: { lost: 'the pod waits for its restart' } })
+  const sim = testbed({ records: 1 })
   const service = await stateful(sim, forever).start()
   await sleep(120_000)
   sim.check('inTheLastMinute', service.emitted('HEARTBEAT', sim.now - 60_000).length, 0)

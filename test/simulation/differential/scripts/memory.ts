@@ -124,7 +124,7 @@ const besideBusyPartitions: Script = async testbed => {
   setInterval(() => sim.send(turn++ % 30, 1, { size }), 12)
   await sleep(20_000)
   for (const _ of range(100)) sim.cluster.produce('late', 0, 1, { size })
-  sim.check('ms', await sim.until(() => late === 100, 300_000), below(10 * 3100))
+  sim.check('ms', await sim.timeUntil(() => late === 100, 300_000), below(10 * 3100))
 }
 
 const refuses = (name: string, value: number) =>

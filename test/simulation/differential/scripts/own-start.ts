@@ -8,8 +8,6 @@ import { type Script, type Scripts, withoutStock } from '../script'
 import { stateful } from '../stateful'
 import type { Setup, Testbed } from '../testbed'
 
-const why = 'the script counts that itself'
-const ownOffsets = { lost: why, skipped: why, repeatedAfterCommit: why, commitWentBack: why }
 const distinct = (sim: Testbed, counts: (record: Testbed['handled'][number]) => boolean = () => true) =>
   new Set(sim.handled.filter(counts).map(({ partition, offset }) => `${partition}@${offset}`)).size
 
@@ -39,7 +37,7 @@ function storeClient() {
 const offsetsInAStore =
   (failures: number, setup: Setup = {}): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 4, breaks: ownOffsets, ...setup })
+    const sim = testbed({ partitions: 4, ...setup })
     const stored = [0, 0, 0, 0]
     const start = (failuresLeft: number) => {
       const query = storeClient()
@@ -76,7 +74,7 @@ const offsetsInAStore =
 const handlerSeeksBack =
   (firstLoad: () => unknown, laterMs: number): Script =>
   async testbed => {
-    const sim = testbed({ breaks: ownOffsets })
+    const sim = testbed()
     const query = storeClient()
     const written = new Set<string>()
     let [loads, isBroken] = [0, false]
@@ -112,7 +110,7 @@ const seeksAndStops: Script = async testbed => {
 
 /** After run() the service seeks to the log's start, to repeat it. It is stopped while its first load still fails. */
 const seekToEarliestAndMove: Script = async testbed => {
-  const sim = testbed({ records: 10, breaks: ownOffsets })
+  const sim = testbed({ records: 10 })
   sim.commit(0, 10)
   const { consumer } = await stateful(sim, () => fail('the store is away'), quick).start()
   consumer.seek(at(-2))
@@ -132,7 +130,7 @@ const seekToEarliestAndMove: Script = async testbed => {
 const seeksUnlessCommitted =
   ({ pods = 2, lookupMs = 1500, awayMs = 0, apartMs = 200 }, setup: Setup = {}): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 4, records: 100, breaks: ownOffsets, ...setup })
+    const sim = testbed({ partitions: 4, records: 100, ...setup })
     const startsOf = async (ids: readonly number[]) => {
       if (sim.now < awayMs) throw new Error('the store is away')
       const withoutOffset = ids.filter(id => sim.committed[id]! < 0)
@@ -151,7 +149,7 @@ const seeksUnlessCommitted =
       for (const target of targets) service.consumer.seek(target)
     }
     void start()
-    await sim.until(() => sim.group.generation > 0)
+    await sim.until(() => sim.group.generation > 0, awayMs + 60_000)
     for (const _ of range(pods - 1)) void sleep(apartMs).then(start)
     await sleep(awayMs + 90_000)
     sim.check('skipped', 4 * 60 - distinct(sim), 0)
@@ -161,7 +159,7 @@ const seeksUnlessCommitted =
 const listenerSeeksUnlessCommitted =
   (lookupMs: number, apartMs: number, setup: Setup = {}): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 4, records: 100, breaks: ownOffsets, ...setup })
+    const sim = testbed({ partitions: 4, records: 100, ...setup })
     const start = () => {
       const service: Service = sim.service({ ...quick, fromBeginning: false })
       service.on('GROUP_JOIN', async () => {
@@ -180,7 +178,7 @@ const listenerSeeksUnlessCommitted =
 
 /** The same without a listener or a callback: each pod asks for the group's offsets once `run()` has resolved. */
 const seeksAfterRunUnlessCommitted: Script = async testbed => {
-  const sim = testbed({ partitions: 4, records: 100, breaks: ownOffsets })
+  const sim = testbed({ partitions: 4, records: 100 })
   const start = async () => {
     const { consumer } = await sim.service({ ...quick, fromBeginning: false }, rebalanceEvents).start()
     const withoutOffset = range(4).filter(id => sim.committed[id]! < 0)
@@ -196,7 +194,7 @@ const seeksAfterRunUnlessCommitted: Script = async testbed => {
 
 /** The first pod's lookup hangs. `onPartitionsRevoked` cancels it, so that the call returns without a seek. */
 const lookupIsCancelled: Script = async testbed => {
-  const sim = testbed({ records: 100, breaks: ownOffsets })
+  const sim = testbed({ records: 100 })
   let cancel = () => {}
   const onPartitionsAssigned = () => new Promise<void>(resolve => (cancel = resolve))
   const onPartitionsRevoked = () => Promise.all([cancel(), sleep(100)])
@@ -209,7 +207,7 @@ const lookupIsCancelled: Script = async testbed => {
 
 /** The store is away. The first pod is stopped while the retries of its lookup wait for their turn. */
 const retryIsLeftOut: Script = async testbed => {
-  const sim = testbed({ partitions: 4, records: 100, breaks: ownOffsets })
+  const sim = testbed({ partitions: 4, records: 100 })
   const onPartitionsAssigned = () => sleep(2000).then(() => fail('the store is away'))
   const assignor = { onPartitionsAssigned, onPartitionsRevoked: () => sleep(100) }
   const first = await sim.start({}, { ...quick, fromBeginning: false, assignor })
@@ -227,7 +225,7 @@ const retryIsLeftOut: Script = async testbed => {
 const joinsWhileBusy =
   (lookupMs: number | null, setup: Setup = {}): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 4, records: 100, breaks: ownOffsets, ...setup })
+    const sim = testbed({ partitions: 4, records: 100, ...setup })
     const start = () => {
       const service: Service = sim.service({ maxWaitTimeInMs: 500, fromBeginning: false })
       if (lookupMs !== null)
@@ -250,7 +248,7 @@ const joinsWhileBusy =
 
 /** Retention has deleted the group's offset, so the package replaces it. The service's own offset must still count. */
 const storedOffsetAfterRetention: Script = async testbed => {
-  const sim = testbed({ partitions: 2, records: 100, breaks: ownOffsets })
+  const sim = testbed({ partitions: 2, records: 100 })
   for (const id of range(2)) {
     sim.commit(id, 5)
     sim.partition(id).start = 20
@@ -273,7 +271,7 @@ const storedOffsetAfterRetention: Script = async testbed => {
 
 /** The store has no offset for a partition at first, so the service seeks to -1. It has one when the partition moves. */
 const storedOffsetAfterSeekToLatest: Script = async testbed => {
-  const sim = testbed({ records: 100, breaks: ownOffsets })
+  const sim = testbed({ records: 100 })
   sim.commit(0, 10)
   const start = (stored: number) => {
     const service: Service = sim.service({ ...quick, fromBeginning: false })

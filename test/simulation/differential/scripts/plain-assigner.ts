@@ -59,7 +59,7 @@ const returnsEarly =
 const isBehindRetention =
   (fromBeginning: boolean, handled: number): Script =>
   async testbed => {
-    const { sim } = withDatabase(testbed, { assigner: 'sticky', records: 100 })
+    const sim = testbed({ assigner: 'sticky', records: 100 })
     sim.commit(0, 10)
     sim.partition().start = 20
     await sim.start({}, { ...plain, fromBeginning })

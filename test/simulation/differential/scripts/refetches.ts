@@ -96,7 +96,7 @@ const quietArePaused: Script = async testbed => {
   for (const id of range(12)) await sleep(200).then(() => sim.send(id, 1))
   sim.check('laterFetches', pod.sent('Fetch').length - before, atMost(1))
   await inPod(pod, () => pod.consumer.resume([{ topic: at(0).topic }]))
-  await sim.until(() => sim.committed[11] === 1)
+  await sim.until(() => sim.cluster.partitions.every(({ id, end }) => sim.committed[id] === end))
 }
 
 /** The handler resolves nothing, as during an outage of its database. */

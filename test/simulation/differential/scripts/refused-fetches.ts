@@ -59,7 +59,7 @@ const overQuota =
     sim.check('otherReasons', reasons.filter(reason => !/broker 1 throttles .* quota/.test(reason)).slice(0, 1), [])
     sim.check('metadataRequests', pod.sent('Metadata').length, below(10))
     sim.cluster.fetchThrottleMs = 0
-    sim.check('waitMs', await sim.until(() => sim.unhandled === 0), below(throttleMs + 2000))
+    sim.check('waitMs', await sim.timeUntil(() => sim.unhandled === 0), below(throttleMs + 2000))
     await sleep(2000)
     sim.check('stalledMs', pod.status!.stalledMs, 0)
     sim.expect({ duplicates: 0, crashes: 0, joins: 1 })

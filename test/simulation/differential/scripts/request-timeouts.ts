@@ -27,7 +27,7 @@ async function firstEventMs(sim: Testbed, fault: (pod: Service) => unknown): Pro
   pod.consumer.on(pod.consumer.events.REQUEST_TIMEOUT, () => (hasEvent = true))
   sim.stream(1000)
   await sleep(5000).then(() => void fault(pod))
-  return sim.until(() => hasEvent, 60_000)
+  return sim.timeUntil(() => hasEvent, 60_000)
 }
 
 const emitsNone =

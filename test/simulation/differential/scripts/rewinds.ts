@@ -105,7 +105,8 @@ const retries =
 const isToldToSeek =
   (style: Style, target: number, pauses = false): Script =>
   async testbed => {
-    const { sim, database } = prepare(testbed, { records: 200 })
+    const sim = testbed({ partitions: 2, records: 200 })
+    const database = new Database(sim)
     const start = () => startStoring(logging(sim), style, database)
     const { consumer } = await start()
     await sleep(15_000)

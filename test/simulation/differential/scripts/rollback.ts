@@ -59,7 +59,7 @@ const keepsProbe: Script = async testbed => {
   const sim = testbed({ records: 1 })
   const unused = sim.modules.plugin.cooperativeStickyAssignor()
   await startStock(sim).start()
-  sim.check('readyMs', await sim.until(() => unused.status().ready), Number.POSITIVE_INFINITY)
+  sim.check('readyMs', await sim.timeUntil(() => unused.status().ready), Number.POSITIVE_INFINITY)
   sim.expect({ handled: 1 })
 }
 

@@ -79,7 +79,7 @@ function whileCreating(hasCommits: boolean): Script {
     sim.check('metadataBytesPerSecond', metadataBytes / 5, below(4000))
     isCreating = false
     sim.cluster.produce('new', 59, 1, {})
-    sim.check('recoveryMs', await sim.until(() => sim.handled.length === 1), below(1500))
+    sim.check('recoveryMs', await sim.timeUntil(() => sim.handled.length === 1), below(1500))
   }
 }
 

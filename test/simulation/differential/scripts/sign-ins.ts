@@ -23,7 +23,7 @@ const crashesAfter = (refuse: (sim: Testbed) => unknown) =>
     const sim = testbed({ records: 1 })
     const pod = await sim.start({}, { client: { sasl }, retry: { retries: 5, restartOnFailure: async () => false } })
     await sleep(5000).then(() => refuse(sim))
-    sim.check('msUntilCrash', await sim.until(() => sim.crashes > 0), below(20_000))
+    sim.check('msUntilCrash', await sim.timeUntil(() => sim.crashes > 0), below(20_000))
     sim.check('names SASL', /SASL/.test(pod.emitted('CRASH')[0]?.error.message ?? ''), true)
   })
 

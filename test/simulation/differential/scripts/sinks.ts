@@ -76,7 +76,7 @@ function losesNothing(play: Play, sink: Sink | ((sim: Testbed) => Sink) = {}, te
     const written = new Set<string>()
     const settings = typeof sink === 'function' ? sink(sim) : sink
     await play(sim, () => startSink(sim, written, settings))
-    await sim.until(() => written.size === sim.sent)
+    await sim.timeUntil(() => written.size === sim.sent)
     sim.check('lost', sim.sent - written.size, lost)
     sim.expect({ crashes: 0, ...expect })
   }

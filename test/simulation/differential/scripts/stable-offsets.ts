@@ -45,7 +45,7 @@ const deadPod: Script = async testbed => {
   const statuses = await statusEachSecond(pod, 30)
   sim.check('reason', /^orders-0 .* a transaction .* has not ended/.test(statuses.at(-1)?.reason ?? ''), true)
   sim.check('handledMeanwhile', sim.handled.length, 5)
-  sim.check('waitMs', await sim.until(() => sim.unhandled === 0), below(32_000))
+  sim.check('waitMs', await sim.timeUntil(() => sim.unhandled === 0), below(32_000))
   sim.expect({ duplicates: 0, crashes: 0 })
 }
 
@@ -53,7 +53,7 @@ const deadPod: Script = async testbed => {
 const recordsDuringTheWait =
   (committed: number | null, stopsAfterMs?: number): Script =>
   async testbed => {
-    const { sim } = withDatabase(testbed, { records: 5 })
+    const sim = testbed({ records: 5 })
     if (committed !== null) sim.commit(0, committed)
     leaveTransactionOpen(sim)
     const start = () => sim.start({}, { fromBeginning: false })
@@ -68,7 +68,7 @@ const recordsDuringTheWait =
 const ownOpenTransaction =
   (assigner: 'cooperative' | 'sticky', interrupt: (sim: Testbed) => unknown): Script =>
   async testbed => {
-    const { sim } = withDatabase(testbed, { records: 5, assigner })
+    const sim = testbed({ records: 5, assigner })
     const pod = withoutListeners(sim, quick)
     let transaction: Transaction | undefined
     await pod.start({
@@ -81,7 +81,7 @@ const ownOpenTransaction =
     })
     await sleep(2000).then(() => interrupt(sim))
     await sleep(1000).then(() => sim.send(0, 5))
-    sim.check('waitMs', await sim.until(() => sim.committed[0] === 10), below(1000))
+    sim.check('waitMs', await sim.timeUntil(() => sim.committed[0] === 10), below(1000))
   }
 
 /** Starts a round in which the only pod gets its partition again. */

@@ -53,7 +53,7 @@ const grows = ({ begin, run, options, members = 1, isEarly, isIdle, noticedAfter
     if (typeof end !== 'function') return
     end()
     const isWell = () => services.every(({ status }) => status!.stalledMs === 0)
-    sim.check('clearedAfterMs', await sim.until(isWell), below(45_000))
+    sim.check('clearedAfterMs', await sim.timeUntil(isWell), below(45_000))
   })
 
 function killBroker(sim: Testbed, how = {}) {

@@ -68,7 +68,7 @@ const leaveGroupIsLost = (keepKafkaJSLoop: boolean) =>
 
 /** The pod loses its network while a handler is stuck, and is stopped during the LeaveGroup that this has caused. */
 const stuckAndStopped: Script = async testbed => {
-  const sim = testbed({ records: 1, breaks: { lost: 'the only member is stopped before it commits' } })
+  const sim = testbed({ records: 1 })
   let release = () => {}
   const eachMessage = () => new Promise<void>(resolve => (release = resolve))
   const pod = await sim.start({ eachMessage }, { assignor: { maxPollIntervalMs: 10_000 } })
@@ -194,7 +194,7 @@ export default {
     sim.start()
     await sim.until(() => sim.group.state === 'preparing')
     await consumer.disconnect()
-    sim.check('ms', await sim.until(() => sim.services[1]!.assigned.length > 0), below(3000))
+    sim.check('ms', await sim.timeUntil(() => sim.services[1]!.assigned.length > 0), below(3000))
   },
 
   'a member that stops during its first JoinGroup does not hold up the next rebalance': async testbed => {

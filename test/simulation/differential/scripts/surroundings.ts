@@ -13,7 +13,8 @@ async function consume(sim: Testbed, options: ServiceOptions, run: RunOptions = 
   const error = await Promise.race([started.then(() => '', String), sleep(20_000).then(() => '')])
   await sleep(1000)
   sim.send()
-  await sim.until(() => sim.committed[0] === 5, 3000)
+  // Some options stop a consumer from reading or committing. The figures below compare that with stock kafkajs.
+  await sim.timeUntil(() => sim.committed[0] === 5, 3000)
   // Otherwise the stop would race with the next Fetch.
   await sleep(100)
   sim.check('error', error, asStock)

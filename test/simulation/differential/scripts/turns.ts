@@ -121,7 +121,7 @@ const besideSilentBroker = withoutStock(async testbed => {
   const pod = sim.service()
   sim.network.cuts.set(`m0-b${silent.leader}`, sim.now + 60_000)
   await pod.start()
-  sim.check('ms', await sim.until(() => sim.handled.some(({ partition }) => partition === other.id)), below(1100))
+  sim.check('ms', await sim.timeUntil(() => sim.handled.some(({ partition }) => partition === other.id)), below(1100))
 })
 
 export default {
