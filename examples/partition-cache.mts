@@ -53,16 +53,19 @@ const logger = pino(pino.destination({ sync: true }))
 const topics = ['orders', 'payments']
 const caches = new Map<number, Accounts>()
 
-function drop({ partitions }: PartitionsEvent) {
-  for (const partition of partitions.orders ?? []) caches.delete(partition)
+// Look at both topics: while a pod with stock kafkajs is in the group, this pod can get a partition of only one.
+const numbersIn = ({ partitions }: PartitionsEvent) => [...new Set(Object.values(partitions).flat())]
+
+function drop(event: PartitionsEvent) {
+  for (const partition of numbersIn(event)) caches.delete(partition)
 }
 
 const assignor = cooperativeStickyAssignor({
   logger,
   coPartitioned: [topics],
-  async onPartitionsAssigned({ partitions }) {
+  async onPartitionsAssigned(event) {
     // Register all caches before the first await, so that a call that returns late cannot replace a newer one.
-    const gained = (partitions.orders ?? []).map(partition => new Accounts(partition))
+    const gained = numbersIn(event).map(partition => new Accounts(partition))
     for (const cache of gained) caches.set(cache.partition, cache)
     for (const cache of gained) await cache.load()
   },

@@ -2,14 +2,19 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compileFunction } from 'node:vm'
+import { transformSync } from 'esbuild'
 import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
 import type { AssignorOptions } from '../../../src'
 import { root } from '../../support/root'
-import type { RunOptions, Service } from '../driver/service'
+import type { RunOptions, Service, ServiceOptions } from '../driver/service'
 import { sleep } from './helpers'
 import type { Testbed } from './testbed'
 
 export const read = (file: string) => readFileSync(join(root, file), 'utf8')
+
+/** An example in TypeScript and ESM, as the CommonJS that `launch` runs. */
+export const compiled = (file: string) =>
+  transformSync(read(file), { loader: 'ts', format: 'cjs' }).code.replace(/^main\(\);$/m, 'main()')
 
 /** What the processes of one test share. */
 export interface World {
@@ -19,13 +24,17 @@ export interface World {
   /** Is awaited before each call of a function that an example awaits. */
   before(process: string, name: string, values: unknown[]): unknown
   readonly env?: Record<string, string>
+  /** Turns hand-overs on, as a Kubernetes Deployment does. */
+  readonly version?: string | undefined
+  /** Further stand-ins, by the name under which an example requires them. */
+  readonly modules?: Record<string, unknown>
 }
 
 export const storedLines = ({ files }: World) => [...files.values()].flatMap(text => text.split('\n'))
 
 /** Runs an example as a process that is started again if its `main()` rejects. Resolves with its SIGTERM handler. */
 export async function launch(world: World, name: string, code: string): Promise<() => unknown> {
-  const { sim, files, output, env = {} } = world
+  const { sim, files, output, env = {}, version } = world
   let service!: Service
   let stop = (): unknown => service.consumer.disconnect()
   const withFaults = (functions: Record<string, (...values: never[]) => unknown>) =>
@@ -45,19 +54,28 @@ export async function launch(world: World, name: string, code: string): Promise<
       service.run({ ...options, eachMessage: each => options.eachMessage!(withOrder(each)) })
     return { ...service.consumer, ...withFaults({ connect, subscribe, commitOffsets, run }) }
   }
+  const create = (options: ServiceOptions) => (service = sim.service(options, ['REBALANCING', 'GROUP_JOIN'])).assignor
   const cooperativeStickyAssignor = (assignor: AssignorOptions) =>
-    (service = sim.service({ assignor }, ['REBALANCING', 'GROUP_JOIN'])).assignor
+    create({ assignor: version ? { ...assignor, version } : assignor })
+  function stickyAssignor(assignor: AssignorOptions) {
+    const { assigner } = sim
+    sim.assigner = 'sticky'
+    create({ assignor, defaultLoop: true })
+    sim.assigner = assigner
+    return service.assignor
+  }
   const append = (path: string, text: string) => files.set(path, (files.get(path) ?? '') + text)
   const database = { createTables() {}, close() {} }
   const log = (fields: object, msg: string) => output.add(JSON.stringify({ ...fields, msg }))
+  const logger = { debug: log, info: log, warn: log, error: log, child: () => logger }
   const modules: Record<string, unknown> = {
-    pino: Object.assign(() => ({ info: log, warn: log, error: log }), { destination() {} }),
+    pino: Object.assign(() => logger, { pino: () => logger, destination() {} }),
     kafkajs: {
       Kafka: class {
         consumer = consumer
       },
     },
-    'kafkajs-sticky-assignor': { cooperativeStickyAssignor },
+    'kafkajs-sticky-assignor': { cooperativeStickyAssignor, stickyAssignor },
     'node:http': { createServer: () => ({ listen: () => ({ unref() {} }) }) },
     'node:fs/promises': withFaults({
       readFile: (path: string, { flag }: { flag?: string }) =>
@@ -84,10 +102,13 @@ export async function launch(world: World, name: string, code: string): Promise<
         return true
       },
     }),
+    ...world.modules,
   }
   const process = {
     env,
-    exit() {},
+    exit: (status = 0) => output.add(`exit ${status}`),
+    kill() {},
+    on: () => process,
     once(_signal: string, handler: () => unknown) {
       stop = handler
       return process

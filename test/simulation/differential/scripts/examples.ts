@@ -1,14 +1,9 @@
 // Runs the text of the README's and examples/' services. A call that they await fails once or is slow once, at each
 // place and in each process, while partitions move away and come back. No record may be lost.
-import { transformSync } from 'esbuild'
-import { launch, read, storedLines, type World } from '../example-process'
+import { compiled, launch, read, storedLines, type World } from '../example-process'
 import { fail, range, sleep, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
-
-/** An example in TypeScript and ESM, as the CommonJS that `launch` runs. */
-const compiled = (file: string) =>
-  transformSync(read(file), { loader: 'ts', format: 'cjs' }).code.replace(/^main\(\);$/m, 'main()')
 
 interface Example {
   code(): string
