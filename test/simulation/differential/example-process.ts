@@ -106,7 +106,7 @@ export async function launch(world: World, name: string, code: string): Promise<
   }
   const process = {
     env,
-    exit: (status = 0) => output.add(`exit ${status}`),
+    exit: (status?: number) => status && output.add(`exit ${status}`),
     kill() {},
     on: () => process,
     once(_signal: string, handler: () => unknown) {
