@@ -249,6 +249,28 @@ describe('nestjs', () => {
     expect((await sharedAdmin.describeGroups(['orders-server'])).groups[0]!.members).toEqual([])
   })
 
+  test('microservice: a rolling deploy from stock kafkajs loses no order', async () => {
+    const [groupId, topics] = ['nestjs-first-server', ['orders', 'orders.status']]
+    const storedByOld: number[] = []
+    const storedByNext = () => next.output.flatMap(line => /Stored order (\d+)/.exec(line)?.[1] ?? []).map(Number)
+    const old = clientOf(sharedKafka).consumer({ groupId, maxWaitTimeInMs: 500, heartbeatInterval: 500 })
+    await old.connect()
+    await old.subscribe({ topics, fromBeginning: true })
+    await old.run({
+      async eachMessage({ topic, message }) {
+        if (topic === 'orders') storedByOld.push(JSON.parse(String(message.value)).order)
+      },
+    })
+    const next = start('nestjs/dist/main.js', { GROUP_ID: 'nestjs-first' })
+    await storesOrders(next).finally(() => old.disconnect())
+    await settled(groupId, 1, topics)
+    const orders = [...Array(Math.max(...storedByOld, ...storedByNext()) + 24).keys()]
+    const areStored = () => orders.every(Set.prototype.has, new Set([...storedByOld, ...storedByNext()]))
+    await until('that all orders are stored', areStored, { explain })
+    next.child.kill('SIGTERM')
+    await expectCleanExit(next)
+  })
+
   test('microservice: exits with status 1 after a crash without a restart', () =>
     expectFailureAtCrash(env => start('nestjs/dist/main.js', env)))
 
