@@ -29,8 +29,9 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
     /_AUTHORIZATION_FAILED|SASL_AUTHENTICATION_FAILED|ILLEGAL_SASL_STATE|UNSUPPORTED_SASL_MECHANISM|KafkaJSSASLAuthenticationError/,
     'denied',
   ],
-  // Node's TLS error codes for a certificate that the client or the broker rejects.
-  [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\w*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
+  // Node's TLS error codes for a certificate that the client or the broker rejects. What stands before `ALERT` depends
+  // on the version of OpenSSL: since 3.2, `SSLV3` is `SSL/TLS`.
+  [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\S*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
   [/KafkaJS(Connection|RequestTimeout|LockTimeout)/, 'unreachable'],
   // kafkajs marks this error as retriable, but a damaged log does not heal. kafkajs' retrier still gives it some retries.
   [/\bCORRUPT_MESSAGE\b/, 'fatal'],

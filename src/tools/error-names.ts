@@ -7,7 +7,8 @@ import { constants } from 'node:os'
 
 /** OpenSSL's and Node's codes for a certificate that is not accepted. */
 export const certificateCode = /^(ERR_TLS|CERT|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)_[A-Z_]+$/
-const nodeCode = /^(ERR_[A-Z\d_]+|EAI_[A-Z]+|ENOTFOUND|MODULE_NOT_FOUND)$/
+/** Since OpenSSL 3.2, the codes of some TLS alerts have a slash. */
+const nodeCode = /^(ERR_[A-Z\d_/]+|EAI_[A-Z]+|ENOTFOUND|MODULE_NOT_FOUND)$/
 
 /** Returns the code that Node has given to an error, such as `ENOENT`, or else its class, such as `TypeError`. */
 export function errorName(thrown: unknown): string {

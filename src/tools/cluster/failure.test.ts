@@ -19,6 +19,7 @@ test.each([
   [failed(secret), 'UNREACHABLE', 'broker a:1 cannot be reached: KafkaJSConnectionError'],
   [failed('ERR_TLS_CERT_ALTNAME_INVALID'), 'UNREACHABLE', 'its certificate is not accepted'],
   [failed('ERR_SSL_WRONG_VERSION_NUMBER'), 'UNREACHABLE', 'does this port use TLS?'],
+  [failed('ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE'), 'UNREACHABLE', 'handshake failed (ERR_SSL_SSL/TLS_ALERT_'],
   [new errors.KafkaJSConnectionClosedError('Closed', { host: 'a', port: 1 }), 'UNREACHABLE', 'want TLS or SASL?'],
   [new errors.KafkaJSServerDoesNotSupportApiKey('', {}), 'CLUSTER', 'the broker does not offer the request'],
   [Object.assign(new Error(), { errorCode: 35 }), 'CLUSTER', 'the broker answered UNSUPPORTED_VERSION'],
