@@ -4,7 +4,7 @@ import { now } from '../../../support/timing'
 import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, kafkaError, needLookup, type Options, records } from '../testing/fake-run'
 import { BrokerFetcher, fetchOverdueMs, startTogetherMs } from './broker-fetcher'
-import { shortWait, timerErrorMs } from './fetch-pace'
+import { shortWait, timerErrorMs, unthrottledResponses } from './fetch-pace'
 import { lingerMs } from './next-fetch'
 
 /** Makes a fetcher and partitions without a backlog. `sent()` has each Fetch's partitions and wait, as `0,1 5000`. */
@@ -288,7 +288,7 @@ test('a retry is fetched before a backlog, which does not wait if the retry find
   expect(requests.map(({ ids }) => ids)).toEqual([[0], [1]])
 })
 
-test('a throttled consumer with a backlog asks for less, and sends no short poll until it has recovered', async () => {
+test('a throttled consumer with a backlog asks for as much as before, but sends no short poll until it has recovered', async () => {
   const { a, b, update, requests } = start()
   const askedAfter = async (throttleMs: number) => {
     await pass(5000)
@@ -300,11 +300,9 @@ test('a throttled consumer with a backlog asks for less, and sends no short poll
     return requests.slice(length).map(({ maxBytes }) => maxBytes)
   }
   update(a)
-  const [once, twice] = [await askedAfter(100), await askedAfter(100)]
-  expect([once, twice]).toEqual([[500], [250]])
-  let asked = twice
-  for (let i = 0; i < 100 && asked.length < 2; i++) asked = await askedAfter(0)
-  expect(asked).toEqual([1000, 1000])
+  expect([await askedAfter(100), await askedAfter(100)]).toEqual([[1000], [1000]])
+  for (let i = 1; i < unthrottledResponses; i++) expect(await askedAfter(0)).toEqual([1000])
+  expect(await askedAfter(0)).toEqual([1000, 1000])
 })
 
 test('FETCH is emitted at the end of a long poll or at the stop, but not for a short poll', async () => {

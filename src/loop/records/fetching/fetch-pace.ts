@@ -4,31 +4,34 @@ import { now } from '../../../support/timing'
 export const shortWait = { minMs: 10, maxMs: 200 }
 /** A broker's timer is inexact, so an empty Fetch response may come this much before `maxWaitTime` is over. */
 export const timerErrorMs = 2
-/** The least part of `maxBytes` that a throttled client asks for, and what it adds after each unthrottled response. */
-const quotaStep = 1 / 32
+/** A client that uses its quota up is throttled only now and then, so one response without a throttle says little. */
+export const unthrottledResponses = 16
 
-/** What one broker's responses say about how soon to ask it again, and for how much. */
+/** What one broker's responses say about how soon to ask it again. */
 export class FetchPace {
   /** The earliest time of the next Fetch, by `now()`. */
   resumesAt = 0
   /** Whether the last request has failed as a whole. */
   hasFailed = false
   shortWaitMs = shortWait.minMs
-  /**
-   * The part of `maxBytes` that a Fetch asks for. A broker refuses a whole response that would exceed the client's quota,
-   * so small ones use the quota best.
-   */
-  quotaShare = 1
   /** How many responses in a row were empty, and came before their wait was over. */
   private earlyCount = 0
+  private responsesSinceThrottle = unthrottledResponses
+
+  /**
+   * Whether the broker has throttled this client lately. A Fetch still asks for as much as ever: smaller ones would use a
+   * byte quota better, but waste a `request_percentage` quota, and a response does not say which of the two applies.
+   */
+  get isUnderQuota(): boolean {
+    return this.responsesSinceThrottle < unthrottledResponses
+  }
 
   /**
    * Empty responses that keep coming early delay the next Fetch, to avoid a busy loop. A single one is normal, for example
    * when the broker names a read replica.
    */
   responded(hasRecords: boolean, isThrottled: boolean, earlyByMs: number): void {
-    const { quotaShare } = this
-    this.quotaShare = isThrottled ? Math.max(quotaStep, quotaShare / 2) : Math.min(1, quotaShare + quotaStep)
+    this.responsesSinceThrottle = isThrottled ? 0 : this.responsesSinceThrottle + 1
     this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
     this.hasFailed = false
     this.earlyCount = !hasRecords && earlyByMs > timerErrorMs ? this.earlyCount + 1 : 0

@@ -35,7 +35,7 @@ test.each<[string, Candidate[], Options, string | number | null]>([
     { minBytes: 50 },
     null,
   ],
-  ['briefly under a quota', [holding(0)], { pace: { quotaShare: 0.5, shortWaitMs: 40 } }, `main 0 ${minMs}`],
+  ['briefly under a quota', [holding(0)], { pace: { isUnderQuota: true, shortWaitMs: 40 } }, `main 0 ${minMs}`],
   [
     'briefly without the backlog of a short poll',
     [holding(0, {}, asked), caughtUp()],
@@ -61,7 +61,7 @@ const fields = {
   hasQuiet: fc.boolean(),
   recordBatchBytes: upTo(3000),
   minBytes: upTo(500),
-  pace: fc.record({ quotaShare: fc.constantFrom(1, 1 / 32), shortWaitMs: fc.constant(40) }),
+  pace: fc.record({ isUnderQuota: fc.boolean(), shortWaitMs: fc.constant(40) }),
 }
 const runs = { numRuns: 2000 }
 const requestIn = (...args: Parameters<typeof situationOf>) => {
@@ -100,7 +100,7 @@ test('a handler that needs a whole batch gets one, however many workers there ar
     fc.property(fc.nat(50), fc.record(fields), (length, given) => {
       const needy = holding(0, {}, { resolvesInPart: true, needsWholeBatch: true })
       const all = [needy, ...Array.from({ length }, () => holding(0))]
-      const request = requestIn(all, { ...given, pace: { quotaShare: 1, shortWaitMs: 40 } })!
+      const request = requestIn(all, given)!
       expect([request.due[0], request.batchBytes, request.maxBytes >= 100]).toEqual([needy, 100, true])
     }),
     runs,

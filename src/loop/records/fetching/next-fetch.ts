@@ -17,7 +17,7 @@ export interface Situation<Partition> extends Load<Partition> {
   readonly busy: 'main' | 'second' | null
   /** Since when a partition has had to wait for the next long poll; null if none has. */
   readonly leftOutAt: number | null
-  readonly pace: Pick<FetchPace, 'quotaShare' | 'shortWaitMs'>
+  readonly pace: Pick<FetchPace, 'isUnderQuota' | 'shortWaitMs'>
 }
 
 export interface Fetch<Partition> {
@@ -46,7 +46,7 @@ const mayHaveBacklog = ({ buffer }: Candidate) => buffer.mayHaveBacklog
 const hasBacklog = ({ buffer }: Candidate) => buffer.hasBacklog === true
 
 export function nextFetch<Partition extends Candidate>(situation: Situation<Partition>): Decision<Partition> {
-  const { partitions, hasQuiet, busy, limits, pace } = situation
+  const { partitions, hasQuiet, busy, limits } = situation
   const { minBytes } = limits.fetch
   const budget = fetchBudget(situation)
   const { wanted } = budget
@@ -71,7 +71,7 @@ export function nextFetch<Partition extends Candidate>(situation: Situation<Part
     // kafkajs fetches all partitions of a broker together, so one backlog makes the broker respond at once. This Fetch
     // may leave the backlog out, and the other partitions would then wait longer than with kafkajs.
     minBytes: isStarting || wanted.some(hasBacklog) ? Math.min(1, minBytes) : minBytes,
-    maxBytes: Math.min(budget.maxBytes, Math.ceil(pace.quotaShare * limits.fetch.maxBytes)),
+    maxBytes: budget.maxBytes,
     batchBytes: budget.batchBytes,
   }
   return { next, needsRoom, leavesOut }
@@ -91,7 +91,7 @@ function longPoll<Partition extends Candidate>(
   // The records of a backlog in a short poll would come twice. Its other partitions stay in, so that they are still being
   // fetched after it has returned.
   const due = fetchable.filter(each => !(each.isInFlight && mayHaveBacklog(each)))
-  const isRationed = pace.quotaShare < 1 && wanted.some(mayHaveBacklog)
+  const isRationed = pace.isUnderQuota && wanted.some(mayHaveBacklog)
   const blocksOthers = busy !== null && due.length < wanted.length && limits.fetch.minBytes <= 1
   const briefMs = isRationed || blocksOthers ? shortWait.minMs : isStarting ? pace.shortWaitMs : null
   const leftMs = Math.max(0, limits.fetch.maxWaitTime - (time - (leftOutAt ?? time)))

@@ -44,6 +44,6 @@ export const situationOf = (
   },
   partitions,
   ...{ hasQuiet: false, recordBatchBytes: 0, idleWorkers: 0, busy: null, inFlight: { maxBytes: 0, backlogs: 0 } },
-  ...{ time: 10_000, respondedAt: 10_000, leftOutAt: null, pace: { quotaShare: 1, shortWaitMs: 40 } },
+  ...{ time: 10_000, respondedAt: 10_000, leftOutAt: null, pace: { isUnderQuota: false, shortWaitMs: 40 } },
   ...rest,
 })
