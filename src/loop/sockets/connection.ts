@@ -4,6 +4,7 @@ import type { Address } from '../../cluster/requests'
 import { now } from '../../support/timing'
 import { BrokerSockets } from './broker-sockets'
 import type { Client } from './client'
+import { Deadline } from './deadline'
 import type { Socket } from './socket'
 import { closed } from './wire'
 import { WrongBrokerSeries } from './wrong-broker'
@@ -48,6 +49,8 @@ class BrokerConnection implements Connection {
   private own: Socket | undefined
   /** The socket that is being opened. It replaces `own` only once it is open, because opening may fail. */
   private opening: Socket | undefined
+  /** How long an `isolated` request waits for that socket. It looks after each `waitForChange()`. */
+  private openingDeadline: Deadline | undefined
   /**
    * The last of the requests that wait for a socket or use a borrowed socket. These requests are sent one at a time, so
    * that they stay in order.
@@ -132,8 +135,8 @@ class BrokerConnection implements Connection {
     const { open, failures } = this.sockets
     const since = failures?.since ?? now() - this.openingMs
     const isBrokerUp = open.some(({ respondedAt }) => respondedAt > since)
-    if (isBrokerUp && (!this.opening || this.openingMs >= giveUpAfterMs))
-      throw new Error('no connection can be opened for it')
+    const hasWaited = !this.opening || this.openingDeadline!.look(now())
+    if (isBrokerUp && hasWaited) throw new Error('no connection can be opened for it')
     if (!this.opening) throw failure?.error
   }
 
@@ -150,6 +153,7 @@ class BrokerConnection implements Connection {
     if (this.opening) return
     this.sockets.closeSpare()
     const socket = (this.opening = this.sockets.create(this))
+    this.openingDeadline = new Deadline(giveUpAfterMs, giveUpAfterMs / borrowAfterMs)
     socket.opened.then(
       () => {
         if (this.own) this.own.isReleased = true

@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from '../../cluster/connection'
 import type { Call } from '../requests/call'
+import type { Deadline } from './deadline'
 import type { WrongBrokerSeries } from './wrong-broker'
 
 /** The connection for which a request is sent. */
@@ -25,6 +26,8 @@ export interface Exchange {
   frame: Buffer | null
   readonly createdAt: number
   sentAt: number
+  /** When it times out. Null until it is sent. */
+  deadline: Deadline | null
   resolve(response: unknown): void
   reject(error: unknown): void
 }

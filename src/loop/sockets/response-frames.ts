@@ -19,7 +19,7 @@ export class ResponseFrames {
 
   /** @param onBytes called whenever bytes have arrived */
   constructor(
-    private readonly onBytes: () => void,
+    private readonly onBytes: (count: number) => void,
     private readonly onResponse: (correlationId: number, size: number) => BodyReader<void>,
   ) {}
 
@@ -36,7 +36,7 @@ export class ResponseFrames {
   }
 
   add(data: Buffer): void {
-    this.onBytes()
+    this.onBytes(data.length)
     const bytes = this.header ? Buffer.concat([this.header, data]) : data
     this.header = null
     for (let at = 0; at < bytes.length; ) {

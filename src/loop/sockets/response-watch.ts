@@ -2,6 +2,7 @@ import type { KafkaJSConnection } from '../../kafkajs/internals'
 import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
 import { maxDelayMs, now, timers } from '../../support/timing'
+import { Deadline } from './deadline'
 import type { Exchange } from './exchange'
 
 /** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
@@ -14,6 +15,10 @@ const silenceMs = 5000
 const commitMs = 6000
 /** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
 const rememberMs = 30_000
+/** Each time that this much has arrived, `requestTimeout` begins anew. A line that brings less counts as broken. */
+export const progressBytes = 64_000
+/** A response needs a single round trip, so few steps are enough. More would wake the process during each long poll. */
+export const requestSteps = 5
 const never = Number.POSITIVE_INFINITY
 
 /**
@@ -99,16 +104,21 @@ interface Watched {
  * Watches the requests in flight on one socket. As in kafkajs, each has to be answered within `requestTimeout`. But a
  * socket that has died without being closed would hold its consumer up for that long. So it is given up as soon as a
  * response is a few seconds overdue and no bytes arrive. The next request then opens a new socket.
+ *
+ * A response that is still arriving does not time out, because its repeat would take just as long. Nor do the requests
+ * that wait behind it.
  */
 export class ResponseWatch {
   /** Whether bytes have arrived in the present period of silence. */
-  hasHeard = false
+  private hasHeard = false
+  /** The bytes that have arrived since `requestTimeout` last began. */
+  private heardBytes = 0
   private silence: Silence | undefined
   private oldestSince = 0
   /** When the process was last seen to be blocked. A request's duration then says nothing about the broker's speed. */
   private blockedAt = Number.NEGATIVE_INFINITY
   private readonly alarm = new Alarm(time => {
-    if (time < this.dueAt) this.alarm.ringBy(this.dueAt)
+    if (!this.timedOutAt(time) && time < this.dueAt) this.alarm.ringBy(this.dueAt)
     // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
     else timers.setImmediate(() => this.inBackground(() => this.check(Math.max(time, now()))))
   })
@@ -121,8 +131,20 @@ export class ResponseWatch {
   ) {}
 
   sent(request: Exchange): void {
-    if (!this.silence) this.watchOldest((this.oldestSince = request.sentAt))
-    this.alarm.ringBy(this.timesOutAt(request))
+    request.deadline = new Deadline(this.timeoutMs(request.call.waitMs), requestSteps, request.sentAt)
+    if (!this.silence) {
+      this.heardBytes = 0
+      this.watchOldest((this.oldestSince = request.sentAt))
+    }
+    this.alarm.ringBy(request.deadline.nextLookAt)
+  }
+
+  heard(bytes: number): void {
+    this.hasHeard = true
+    this.heardBytes += bytes
+    if (this.heardBytes < progressBytes) return
+    this.heardBytes = 0
+    for (const { deadline } of this.wire.inFlight) deadline!.extend(now(), this.timeoutMs())
   }
 
   /** Called when the request has been taken off the list. */
@@ -148,13 +170,17 @@ export class ResponseWatch {
 
   private get dueAt(): number {
     const { silence, wire } = this
-    return wire.inFlight.reduce((at, each) => Math.min(at, this.timesOutAt(each)), silence?.dueAt ?? never)
+    return wire.inFlight.reduce((at, each) => Math.min(at, each.deadline!.nextLookAt), silence?.dueAt ?? never)
   }
 
-  timesOutAt({ sentAt, call }: Exchange): number {
+  private timeoutMs(waitMs = 0): number {
     const { enforceRequestTimeout, requestTimeout } = this.config.requestQueue
-    const at = sentAt + Math.max(requestTimeout, call.waitMs ?? 0) + 1
-    return enforceRequestTimeout && !Number.isNaN(at) ? at : never
+    const ms = Math.max(requestTimeout, waitMs) + 1
+    return enforceRequestTimeout && !Number.isNaN(ms) ? ms : never
+  }
+
+  private timedOutAt(time: number): Exchange | undefined {
+    return this.wire.inFlight.find(({ deadline }) => deadline!.look(time))
   }
 
   private watchOldest(since: number): void {
@@ -172,7 +198,7 @@ export class ResponseWatch {
   }
 
   private check(time: number): void {
-    const timedOut = this.wire.inFlight.find(each => this.timesOutAt(each) <= time)
+    const timedOut = this.timedOutAt(time)
     if (timedOut) this.wire.timedOut(timedOut)
     else if (this.silence && this.silence.dueAt <= time) this.checkSilence(this.silence, time)
     this.alarm.ringBy(this.dueAt)

@@ -2,7 +2,8 @@ import { connectionClosed } from '../../cluster/failures'
 import type { KafkaJSConnection } from '../../kafkajs/internals'
 import type { Reporter } from '../../report/reporter'
 import { describeError } from '../../support/errors'
-import { maxDelayMs, now, timers } from '../../support/timing'
+import { maxDelayMs, now } from '../../support/timing'
+import { setOpeningTimeout } from './deadline'
 
 /**
  * The minimum time limit for a function of the application. It equals kafkajs' default `authenticationTimeout`. A lower
@@ -39,11 +40,11 @@ export class ServiceFunctions {
   async call<Result>(name: Name, call: () => Promise<Result>, allowedMs = 0): Promise<Result> {
     const startedAt = now()
     const limitMs = Math.min(Math.max(usualLimitMs, allowedMs || 0, this.limitsMs[name]), maxDelayMs)
-    let timer: NodeJS.Timeout | undefined
+    let cancelTimeout: (() => void) | undefined
     try {
       const result = await new Promise<Result>((resolve, reject) => {
         const giveUp = () => this.isRunning() && reject(new Error(`no result after ${Math.round(limitMs / 1000)} s`))
-        timer = timers.setTimeout(giveUp, limitMs).unref()
+        cancelTimeout = setOpeningTimeout(giveUp, limitMs, false)
         void call()
           .then(resolve, reject)
           .finally(() => (this.limitsMs[name] = 2 * (now() - startedAt)))
@@ -62,7 +63,7 @@ export class ServiceFunctions {
       }
       throw connectionClosed(text)
     } finally {
-      timers.clearTimeout(timer)
+      cancelTimeout?.()
     }
   }
 

@@ -1,7 +1,7 @@
 import net from 'node:net'
 import type { Duplex } from 'node:stream'
-import { timers } from '../../support/timing'
 import type { Client, Config } from './client'
+import { setOpeningTimeout } from './deadline'
 import type { ResponseFrames } from './response-frames'
 
 /** The same as in kafkajs' own `socketFactory`. */
@@ -12,7 +12,7 @@ const hasOnread = !process.versions.bun && !process.versions.deno
 /** The TCP or TLS stream of one socket, or whatever the service's `socketFactory` gives. It fails as kafkajs' does. */
 export class Stream {
   private socket: (Duplex & { unref?(): void }) | undefined
-  private timer: NodeJS.Timeout | undefined
+  private cancelTimeout: (() => void) | undefined
   private isConnected = false
   private isClosed = false
   private rejectOpening: ((error: unknown) => void) | undefined
@@ -30,9 +30,9 @@ export class Stream {
     this.config.log('debug', 'Connecting', { ssl: Boolean(ssl), sasl: Boolean(sasl) })
     return new Promise((resolve, reject) => {
       this.rejectOpening = reject
-      this.timer = timers.setTimeout(this.timedOut, connectionTimeout)
+      this.cancelTimeout = setOpeningTimeout(this.timedOut, connectionTimeout, true)
       const onConnect = () => {
-        timers.clearTimeout(this.timer)
+        this.cancelTimeout?.()
         // A `socketFactory` may connect its socket late, which revives a destroyed one.
         if (this.isClosed) this.socket?.destroy()
         this.isConnected = true
@@ -48,7 +48,7 @@ export class Stream {
 
   close(error: unknown): void {
     this.isClosed = true
-    timers.clearTimeout(this.timer)
+    this.cancelTimeout?.()
     this.rejectOpening?.(error)
     this.socket?.destroy()
     this.socket?.unref?.()

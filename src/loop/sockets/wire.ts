@@ -44,7 +44,7 @@ export class Wire {
   /** Whether the wire has closed by itself. */
   isBroken = false
   throttledUntil = Number.NEGATIVE_INFINITY
-  private readonly frames = new ResponseFrames(() => (this.watch.hasHeard = true), this.receive.bind(this))
+  private readonly frames = new ResponseFrames(count => this.watch.heard(count), this.receive.bind(this))
   private readonly stream: Stream
   private readonly watch: ResponseWatch
   private readonly alarm = new Alarm(time => this.sendUnsent(time))
@@ -78,7 +78,7 @@ export class Wire {
       const { api, body, isBare } = call
       const correlationId = isBare ? -1 : this.nextId++ & 0x7fffffff
       const frame = typeof body === 'function' ? this.frameOf(api, correlationId, body) : null
-      const times = { createdAt: now(), sentAt: 0 }
+      const times = { createdAt: now(), sentAt: 0, deadline: null }
       const request: Exchange = {
         call,
         isAwaited: true,
@@ -261,7 +261,7 @@ export class Wire {
     for (const request of requests.filter(each => each.isAwaited && !waitsForOthers(each))) {
       const emit = () =>
         this.isAnsweredElsewhere(request) || this.emit('network.request_timeout', this.payloadOf(request))
-      this.unanswered.givenUp(request.call.api.apiKey, request.sender, this.watch.timesOutAt(request), emit)
+      this.unanswered.givenUp(request.call.api.apiKey, request.sender, request.deadline!.at, emit)
     }
   }
 
