@@ -76,8 +76,8 @@ interface Silence {
   readonly since: number
   readonly limitMs: number
   readonly dueAt: number
-  /** If the alarm rings after this, the process was blocked or suspended. */
-  readonly lateAt: number
+  /** When the alarm rings next: half-way, and at `dueAt`. If it rings much later, the process was blocked or suspended. */
+  lookAt: number
 }
 
 /**
@@ -118,6 +118,7 @@ export class ResponseWatch {
   /** When the process was last seen to be blocked. A request's duration then says nothing about the broker's speed. */
   private blockedAt = Number.NEGATIVE_INFINITY
   private readonly alarm = new Alarm(time => {
+    this.noteBlock(time)
     if (!this.timedOutAt(time) && time < this.dueAt) this.alarm.ringBy(this.dueAt)
     // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
     else timers.setImmediate(() => this.inBackground(() => this.check(Math.max(time, now()))))
@@ -150,7 +151,8 @@ export class ResponseWatch {
   /** Called when the request has been taken off the list. */
   answered(request: Exchange, time: number): void {
     const afterMs = time - this.oldestSince - mayWaitMs(request)
-    if (time <= this.silence!.lateAt && this.blockedAt <= this.oldestSince)
+    this.noteBlock(time)
+    if (this.blockedAt <= this.oldestSince)
       this.learned.responded(request.call.api.apiName, afterMs, this.patience.usualMs)
     this.watchOldest((this.oldestSince = time))
   }
@@ -170,7 +172,7 @@ export class ResponseWatch {
 
   private get dueAt(): number {
     const { silence, wire } = this
-    return wire.inFlight.reduce((at, each) => Math.min(at, each.deadline!.nextLookAt), silence?.dueAt ?? never)
+    return wire.inFlight.reduce((at, each) => Math.min(at, each.deadline!.nextLookAt), silence?.lookAt ?? never)
   }
 
   private timeoutMs(waitMs = 0): number {
@@ -183,7 +185,7 @@ export class ResponseWatch {
     return this.wire.inFlight.find(({ deadline }) => deadline!.look(time))
   }
 
-  private watchOldest(since: number): void {
+  private watchOldest(since: number, time = since): void {
     const oldest = this.wire.inFlight[0]
     this.silence = undefined
     this.hasHeard = false
@@ -193,27 +195,33 @@ export class ResponseWatch {
       this.learned.longestAt(this.oldestSince),
     )
     const dueAt = since + limitMs + mayWaitMs(oldest)
-    this.silence = { since, limitMs, dueAt, lateAt: dueAt + limitMs / 4 }
-    this.alarm.ringBy(dueAt)
+    this.silence = { since, limitMs, dueAt, lookAt: Math.ceil((time + dueAt) / 2) }
+    this.alarm.ringBy(this.silence.lookAt)
+  }
+
+  private noteBlock(time: number): void {
+    const { silence } = this
+    if (!silence || time < silence.lookAt) return
+    if (time > silence.lookAt + silence.limitMs / 4) this.blockedAt = time
+    silence.lookAt = silence.dueAt
   }
 
   private check(time: number): void {
+    this.noteBlock(time)
     const timedOut = this.timedOutAt(time)
     if (timedOut) this.wire.timedOut(timedOut)
     else if (this.silence && this.silence.dueAt <= time) this.checkSilence(this.silence, time)
     this.alarm.ringBy(this.dueAt)
   }
 
-  private checkSilence({ since, limitMs, lateAt }: Silence, time: number): void {
+  private checkSilence({ since, limitMs }: Silence, time: number): void {
     const oldest = this.wire.inFlight[0]!
-    const isLate = time > lateAt
-    if (isLate) this.blockedAt = time
     const wasThrottled = this.wire.throttledUntil > time - limitMs - mayWaitMs(oldest)
-    // The timeout restarts if bytes have arrived, the broker has throttled this client, or the alarm rang very late.
-    // That means that this process was blocked or suspended, perhaps before it even sent the request.
-    if (this.hasHeard || wasThrottled || isLate) this.watchOldest(time)
+    // The timeout restarts if bytes have arrived, the broker has throttled this client, or this process was blocked or
+    // suspended, perhaps before it even sent the request.
+    if (this.hasHeard || wasThrottled || this.blockedAt > since) this.watchOldest(time)
     // An OffsetCommit was sent during this silence, so the longer timeout `commitMs` applies.
-    else if (limitMs < commitMs && this.hasCommit) this.watchOldest(since)
+    else if (limitMs < commitMs && this.hasCommit) this.watchOldest(since, time)
     else {
       this.learned.timedOut(oldest.call.api.apiName, limitMs)
       this.wire.fellSilent(limitMs)

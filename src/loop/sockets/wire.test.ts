@@ -6,9 +6,10 @@ import { Writer } from '../../protocol/writer'
 import { Reporter } from '../../report/reporter'
 import { unguarded } from '../../support/background'
 import { now } from '../../support/timing'
-import { pass, useFakeTimers } from '../group/testing/fake-timers'
+import { block, pass, useFakeTimers } from '../group/testing/fake-timers'
 import { callOf } from '../requests/call'
 import { Client } from './client'
+import { progressBytes, requestSteps } from './response-watch'
 import { Unanswered } from './unanswered'
 import { closed, Wire } from './wire'
 import { WrongBrokerSeries } from './wrong-broker'
@@ -23,6 +24,8 @@ function bytesOf(write: (writer: Writer) => void): Buffer {
   write(writer)
   return Buffer.from(writer.written)
 }
+
+const headerOf = (id: number, size: number) => bytesOf(writer => [4 + size, id].map(field => writer.int32(field)))
 
 /** A broker that signs a client in by itself, and answers other requests when it is told to. */
 class FakeBroker extends EventEmitter {
@@ -57,9 +60,13 @@ class FakeBroker extends EventEmitter {
     this.respond(this.ids.get(number)!, body)
   }
 
+  /** Sends only the header of a response with a body of `size` bytes. */
+  begin(number: number, size: number): void {
+    this.emit('data', headerOf(this.ids.get(number)!, size))
+  }
+
   private respond(id: number, body: Buffer): void {
-    const header = bytesOf(writer => [4 + body.length, id].map(field => writer.int32(field)))
-    this.emit('data', Buffer.concat([header, body]))
+    this.emit('data', Buffer.concat([headerOf(id, body.length), body]))
   }
 
   private readonly signIns: Record<number, (writer: Writer) => void> = {
@@ -275,6 +282,63 @@ test('a stream without bytesRead is not cut off in the middle of a slow response
     await pass(3000).then(() => broker.emit('data', Buffer.of(byte)))
   await pass()
   expect(outcomes).toEqual(['0 answered'])
+})
+
+/** Sends two requests. The first response has ten pieces, of which `count` come, each just within `requestTimeout`. */
+async function arrives(pieceBytes: number, count: number) {
+  const setting = await start()
+  const { send, broker } = setting
+  for (const id of [0, 1]) await send(id)
+  broker.begin(0, 10 * pieceBytes)
+  for (let i = 0; i < count; i++) await pass(990).then(() => broker.emit('data', Buffer.alloc(pieceBytes)))
+  return setting
+}
+
+test('a response that is still arriving does not time out, nor does the request behind it', async () => {
+  const { broker, outcomes, events } = await arrives(progressBytes, 10)
+  await pass(900).then(() => broker.answer(1))
+  await pass()
+  expect(outcomes).toEqual(['0 answered', '1 answered'])
+  expect(namesOf(events)).toEqual(['REQUEST', 'REQUEST'])
+})
+
+test('a response that trickles times out', async () => {
+  const { outcomes, events } = await arrives(progressBytes - 100, 1)
+  await pass(20)
+  expect(outcomes[0]).toMatch(/timed out/)
+  expect(namesOf(events)).toContain('REQUEST_TIMEOUT')
+})
+
+test('a response that stops arriving times out requestTimeout later', async () => {
+  const { outcomes } = await arrives(progressBytes, 5)
+  await pass(990)
+  expect(outcomes).toEqual([])
+  await pass(20)
+  expect(outcomes[0]).toMatch(/timed out/)
+})
+
+test("the bytes of an earlier response do not count for the next request's", async () => {
+  const { send, broker, outcomes } = await start()
+  for (const id of [0, 1]) {
+    await send(id).then(() => broker.begin(id, (progressBytes * 3) / 4 + id))
+    await pass(900).then(() => broker.emit('data', Buffer.alloc((progressBytes * 3) / 4)))
+  }
+  await pass(110)
+  expect(outcomes).toEqual(['0 answered', expect.stringMatching('timed out')])
+})
+
+test('a request outlasts a block of the process, and a dead socket outlasts only a few', async () => {
+  const { send, broker, outcomes } = await start()
+  await send(0).then(() => block(60_000))
+  await pass(700).then(() => broker.answer(0))
+  await send(1)
+  expect(outcomes).toEqual(['0 answered'])
+  for (let i = 0; i <= requestSteps; i++) {
+    block(8000)
+    await jest.advanceTimersToNextTimerAsync()
+  }
+  await pass(1)
+  expect(outcomes[1]).toMatch(/timed out/)
 })
 
 test('a socket that is closed with requests in flight leaves no timer behind', async () => {

@@ -20,6 +20,12 @@ export const after = <Value = void>(ms: number, value?: Value) =>
   new Promise<Value>(resolve => setTimeout(resolve, ms, value!))
 export const pass = (ms = 0) => jest.advanceTimersByTimeAsync(ms)
 
+/** Lets `ms` go by without running a timer, as in a process that is blocked. */
+export function block(ms: number): void {
+  const { now } = timers
+  timers.now = () => now() + ms
+}
+
 /** Runs the fake timers until `promise` has settled. Returns its value, and the ms that this took. */
 export async function timed<Value>(promise: Promise<Value>): Promise<[Value, number]> {
   const start = timers.now()

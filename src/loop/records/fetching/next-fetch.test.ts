@@ -82,14 +82,38 @@ test('no Fetch brings the buffers and the requests under way beyond twice maxByt
   )
 })
 
+const emptied = ({ buffer, isUrgent }: Candidate) => (buffer.keepsUp ? caughtUp() : holding(0, {}, { isUrgent }))
+const lingered = { respondedAt: 10_000 - lingerMs }
+
 test('once the handlers have emptied the buffers, every partition is fetched, within lingerMs or after the urgent ones', () => {
   fc.assert(
     fc.property(partitions, fc.record(fields), (some, given) => {
-      const all = some.map(({ buffer, isUrgent }) => (buffer.keepsUp ? caughtUp() : holding(0, {}, { isUrgent })))
-      const request = requestIn(all, { ...given, respondedAt: 10_000 - lingerMs })!
+      const all = some.map(emptied)
+      const request = requestIn(all, { ...given, ...lingered })!
       const hasUrgent = all.some(({ isUrgent }) => isUrgent)
       expect(request.due).toEqual(all.filter(each => !hasUrgent || each.isUrgent || each.buffer.keepsUp))
       expect(request.maxBytes).toBeGreaterThan(0)
+    }),
+    runs,
+  )
+})
+
+test('an emptied partition does not wait for a Fetch in flight that lacks it, unless that has backlogs or minBytes', () => {
+  const flight = fc.record({
+    busy: fc.constantFrom('main', 'second'),
+    inFlight: fc.record({ maxBytes: fc.integer({ min: 1, max: 1000 }), backlogs: fc.constant(0) }),
+  })
+  fc.assert(
+    fc.property(partitions, fc.record(fields), flight, (some, given, { busy, inFlight }) => {
+      const lacking = some.map(emptied)
+      const request = requestIn([caughtUp(0, asked), ...lacking], { ...given, ...lingered, busy, inFlight })
+      const hasUrgent = lacking.some(({ isUrgent }) => isUrgent)
+      const waitsForMinBytes = busy === 'main' && given.minBytes > 1
+      const expected = lacking.filter(({ buffer, isUrgent }) =>
+        buffer.keepsUp ? !waitsForMinBytes : isUrgent || !hasUrgent,
+      )
+      expect(request?.due.filter(({ isInFlight }) => !isInFlight) ?? []).toEqual(expected)
+      if (request) expect([request.via === busy, request.maxBytes > 0]).toEqual([false, true])
     }),
     runs,
   )
