@@ -4,11 +4,13 @@ import { connect } from 'node:net'
 
 const Encoder = require('kafkajs/src/protocol/encoder')
 
-/** Limits the bytes a second that all clients with this id may fetch together (AlterClientQuotas v0). */
-export async function setFetchQuota(broker: string, clientId: string, bytesPerSecond: number): Promise<void> {
+export type Quota = 'consumer_byte_rate' | 'request_percentage'
+
+/** Limits what all clients with this id may use together (AlterClientQuotas v0). */
+export async function setQuota(broker: string, clientId: string, quota: Quota, limit: number): Promise<void> {
   const request = new Encoder().writeInt16(49).writeInt16(0).writeInt32(1).writeString('tests')
   request.writeInt32(1).writeInt32(1).writeString('client-id').writeString(clientId)
-  request.writeInt32(1).writeString('consumer_byte_rate').writeDouble(bytesPerSecond).writeBoolean(false)
+  request.writeInt32(1).writeString(quota).writeDouble(limit).writeBoolean(false)
   const [host, port] = broker.split(':')
   const socket = connect(Number(port), host!)
   socket.write(new Encoder().writeBytes(request.writeBoolean(false).buffer).buffer)
