@@ -23,7 +23,7 @@ jobs:
             run: npm run simulate -- --differential --seed "$SEED" --runs 6000
           - name: random services against the last release
             run: |
-              git worktree add --detach ../release "$(git describe --tags --abbrev=0 --match 'v*' || echo 762b9163)"
+              git worktree add --detach ../release "$(git describe --tags --abbrev=0 --match 'v*' || echo f43224af)"
               npm --prefix ../release run build
               npm run simulate -- --against ../release --seed "$SEED" --minutes 60
           - name: random orders of calls

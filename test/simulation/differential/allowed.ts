@@ -1,5 +1,5 @@
 // The ways in which the package may differ from stock kafkajs. Any other difference fails a differential test.
-import type { Cause } from './services/causes'
+import type { Admitted } from './services/causes'
 import { has, readsFromBeginning, type Spec } from './services/choices'
 
 /** The deliberate differences. A script names one as its `difference`, and its `expect` is then the ceiling. */
@@ -109,93 +109,70 @@ export const otherRebalanceEvents: Allowance<Measured<{ events: number; rounds: 
   },
 ]
 
-/** The services whose figures are admitted to be worse than with stock kafkajs. */
-export const worseThanStock: Cause[] = [
-  { name: 'a seek drops prefetched records', figures: ['fetchedKb'], needs: { seeksBack: 'any' } },
-  { name: "a handler's error drops prefetched records", figures: ['fetchedKb'], needs: { fails: 'any' } },
+/** The ceilings of the known costs that no random service has. `scripts/costs.ts` plays them. */
+export const costs = {
+  /** Times stock's fetched bytes. The loop fetches at once after `resume()`, where stock waits for its long poll. */
+  delayTopicBytes: 9,
+  /** Times stock's fetched bytes. A paused partition gives its prefetched records up if a backlog needs the room. */
+  pausedQueueBytes: 1.5,
+  /**
+   * For twenty records in a row that a handler gives up at their third failure. Stock takes 39 to 152 s. This is an
+   * exception to the floor: at a quicker pace, such a handler gives up more good records in an outage.
+   */
+  deadLettersMs: 220_000,
+  /**
+   * The least share of stock's records if each fifth commit takes 2 s, with a `heartbeatInterval` of 3 s and of 15 s.
+   * This is an exception too: no record starts while a commit is overdue, so that a pod that is cut off repeats few.
+   */
+  slowCommitsShare: 0.9,
+  slowCommitsShareAt15s: 0.75,
+}
+
+/** The services whose figures are admitted to be worse than with stock kafkajs. A ceiling is `[times stock's, plus]`. */
+export const worseThanStock: Admitted[] = [
+  { name: 'a seek drops prefetched records', ceilings: { fetchedKb: [1.5, 300] }, needs: { seeksBack: 'any' } },
+  { name: "a handler's error drops prefetched records", ceilings: { fetchedKb: [1.6, 300] }, needs: { fails: 'any' } },
   {
     name: 'uncommitted records repeat for a listener',
-    figures: ['repeated'],
+    ceilings: { repeated: [1.3, 120] },
     needs: { listens: 'any', commits: 'any' },
   },
   {
+    name: 'the records in a buffer or a queue repeat for a listener',
+    ceilings: { repeated: [1.3, 600] },
+    needs: { listens: 'any', defers: 'any' },
+  },
+  {
+    name: 'a restarted pod reads at once, so one more owner repeats what is never committed',
+    ceilings: { repeated: [2, 8] },
+    needs: { commits: ['never'], event: ['kill'] },
+  },
+  {
     name: 'quiet partitions overtake a backlog',
-    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs'],
+    ceilings: { drainMs: [1.5, 300], meanDrainMs: [1.7, 300], longestWaitMs: [1.5, 1000] },
     needs: { backlogIn: 'any' },
   },
   {
     name: 'a move waits for the flush in onPartitionsRevoked',
-    figures: ['startMs', 'shareMs'],
+    ceilings: { startMs: [1.3, 15_000], shareMs: [1.3, 15_000] },
     needs: { usesCallbacks: 'any', defers: 'any' },
   },
   {
     name: 'new records wait longer behind a backlog that a buffer gets in tiny fetches',
-    figures: ['meanWaitMs', 'othersWaitMs'],
+    ceilings: { meanWaitMs: [1.5, 100], othersWaitMs: [1.5, 100] },
     needs: { defers: ['buffer'], maxBytesPerPartition: 'any' },
   },
-  { name: 'a hand-over makes both pods wait', figures: ['startMs', 'stopMs'], needs: { handsOver: 'any' } },
+  {
+    name: 'a hand-over makes both pods wait',
+    ceilings: { startMs: [1.3, 5000], stopMs: [1, 8500] },
+    needs: { handsOver: 'any' },
+  },
   {
     name: "a stop waits for a batch that stock's rebalance would have ended",
-    figures: ['stopMs'],
+    ceilings: { stopMs: [2, 2000] },
     needs: { handler: 'any', event: ['deploy'] },
   },
 ]
 
 /** Those that are worse off than with the last release, on purpose. A release empties this list. */
-export const worseThanRelease: Cause[] = [
-  {
-    name: 'without commits, a move repeats an added partition',
-    figures: ['repeated'],
-    needs: { commits: ['never', 'store'], event: ['grow'] },
-  },
-  {
-    name: "a backlog keeps its buffer through a pause, and so goes before other partitions' newer records",
-    figures: ['meanWaitMs', 'othersWaitMs'],
-    needs: { defers: ['queue'], maxBytes: 'any' },
-  },
-  {
-    name: 'the retry after a slow failure goes last, as with kafkajs',
-    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs'],
-    needs: { failsAfterMs: 'any' },
-  },
-  {
-    name: 'a service that pauses gets GROUP_JOIN after each round, and seeks there',
-    figures: ['fetchedKb'],
-    needs: { defers: ['queue'], commits: ['store'] },
-  },
-  {
-    name: 'a service that pauses gets the events after each round, which repeat its uncommitted records',
-    figures: ['repeated', 'drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs', 'stopMs'],
-    needs: { defers: ['queue'], listens: 'any' },
-  },
-  {
-    name: 'a service that pauses gets the events after each round, and goes back to its own store there',
-    figures: ['repeated'],
-    needs: { pauses: 'any', listens: 'any', commits: ['store'] },
-  },
-  {
-    name: 'a backlog that keeps its buffer through a pause is refilled in more requests',
-    figures: ['requests', 'events'],
-    needs: { pauses: 'any', maxBytes: 'any' },
-  },
-  {
-    name: "workers at a threshold have kafkajs' pace, and no longer commit in a busy loop",
-    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
-    needs: { autoCommitThreshold: 'any', concurrency: 'any' },
-  },
-  {
-    name: 'retries wait longer after a record that has failed twice',
-    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
-    needs: { fails: 'any', handler: ['all at once', '20 at once'] },
-  },
-  {
-    name: 'a pod gets partitions from chunked batches sooner, and so is within a batch at the next event',
-    figures: ['shareMs', 'stopMs'],
-    needs: { handler: ['20 at once'], resolves: ['each step'], secondEvent: 'any' },
-  },
-  {
-    name: 'records wait while the coordinator takes no commits',
-    figures: ['drainMs', 'meanDrainMs', 'longestWaitMs', 'meanWaitMs', 'othersWaitMs'],
-    needs: { event: ['broker crash', 'broker restart', 'coordinator', 'cut'] },
-  },
-]
+export const worseThanRelease: Admitted[] = []

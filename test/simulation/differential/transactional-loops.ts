@@ -137,7 +137,7 @@ export const randomLoop =
       await sleep(leaveMs).then(() => members.splice(leaver, 1)[0]!.consumer.disconnect())
     }
     await sleep(3000).then(end)
-    await sim.until(() => database.lost === 0, 180_000)
+    await sim.timeUntil(() => database.lost === 0, 180_000)
     // Repeats can still be under way.
     await sleep(partitions * (1000 + workMs))
     // These are predicates, so that nothing is expected of stock kafkajs.

@@ -2,13 +2,20 @@
 // The results of tasks with the same `name` are printed as one summary.
 import type { ExcuseCounts } from '../../support/excuses'
 import { scripts } from '../differential/scripts/index'
-import type { Cause, Worse } from '../differential/services/causes'
+import type { Admitted, Cause, Worse } from '../differential/services/causes'
 import type { Drawn } from '../differential/services/choices'
 import type { Scenario } from '../scenarios/harness/scenario'
 
 export type DifferentialTask = { name: string; seed: number; script?: string; calls?: true; service?: Drawn }
 /** Compares the figures of a service `against` 'stock' or the build in that folder. The seed draws a missing `service`. */
-export type ComparisonTask = { name: string; seed: number; against: string; known: Cause[]; service?: Drawn }
+export type ComparisonTask = {
+  name: string
+  seed: number
+  against: string
+  admitted: Admitted[]
+  reported: Cause[]
+  service?: Drawn
+}
 /** A task that runs `twice` must give the same transcript and number of events both times. */
 export type Task = (Scenario | DifferentialTask | ComparisonTask) & { twice?: boolean }
 

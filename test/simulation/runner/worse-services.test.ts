@@ -3,8 +3,10 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { cleanEnvironment } from '../../support/environment.cjs'
 import { root } from '../../support/root'
-import { haveOneCause, type Worse } from '../differential/services/causes'
+import { worseThanRelease, worseThanStock } from '../differential/allowed'
+import { type Admitted, admits, haveOneCause, type Worse } from '../differential/services/causes'
 import { choices, draw, drawnOf, specOf } from '../differential/services/choices'
+import { type Figure, type Figures, kindOf } from '../differential/services/scales'
 import { plant } from './planted'
 import { seeds } from './tasks'
 
@@ -34,6 +36,34 @@ test('a build that stops slowly is reported once, with a shrunk service and a co
   assert.match(found.stdout, /^FAILED 2 services compared with \.: 1 cause/m)
   const [, command] = /^WORSE 1: stopMs.*\n {2}npm run simulate -- (.* --service '\{\}')$/m.exec(found.stdout)!
   assert.match(simulate(command!).stdout, /^WORSE 1: stopMs/)
+})
+
+test('slow retries are reported, although an admitted cause applies to the service', () => {
+  const slow = plant('slow retries', root, {
+    pattern: /if \(streak\.isPostponed\)\s+(streak\.dueAt = )/,
+    replacement: '$1 5000 + ',
+  })
+  const service = `--against stock --service '{"fails":"rarely","backlog":300,"backlogIn":"one partition"}'`
+  assert.match(simulate(`--module "${slow}" ${service}`).stdout, /^WORSE 1: drainMs/m)
+  assert.equal(simulate(service).status, 0)
+})
+
+test('a cause admits only its own figures of its own services, and only up to their ceilings', () => {
+  const cause: Admitted = { name: 'a cause', needs: { seeksBack: 'any' }, ceilings: { drainMs: [2, 100] } }
+  const isAdmitted = (figure: Figure, service: Worse['service'], ours: number) =>
+    admits(cause, figure, service, { [figure]: ours } as Figures, { [figure]: 1000 } as Figures)
+  assert.equal(isAdmitted('drainMs', { seeksBack: true }, 2100), true)
+  assert.equal(isAdmitted('drainMs', { seeksBack: true }, 2101), false)
+  assert.equal(isAdmitted('stopMs', { seeksBack: true }, 1500), false)
+  assert.equal(isAdmitted('drainMs', { pods: 2 }, 1500), false)
+})
+
+test('each admitted figure has a ceiling, and none is a loss, a stall or a crash', () => {
+  for (const { name, ceilings } of [...worseThanStock, ...worseThanRelease])
+    for (const [figure, ceiling] of Object.entries(ceilings)) {
+      assert.ok(ceiling.every(Number.isFinite), name)
+      assert.match(kindOf(figure as Figure), /^(repeats|wait|cost)$/, name)
+    }
 })
 
 test('a build is not worse than itself', () => {

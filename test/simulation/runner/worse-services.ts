@@ -1,6 +1,6 @@
 // The report of `--against`: the services that are worse off, once for each cause.
 import { worseThanRelease, worseThanStock } from '../differential/allowed'
-import { type Cause, causeOf, haveOneCause, type Worse } from '../differential/services/causes'
+import { causeOf, haveOneCause, type Worse } from '../differential/services/causes'
 import type { Drawn } from '../differential/services/choices'
 import { quoted } from './comparison'
 import type { ComparisonTask, Result } from './tasks'
@@ -18,9 +18,16 @@ export class WorseServices {
   /** A task knows the causes that were found before it was made. */
   task(seed: number, service?: Drawn): ComparisonTask {
     const { against } = this
-    const admitted: Cause[] = against === 'stock' ? worseThanStock : worseThanRelease
-    const known = [...admitted, ...this.reports.flat().map(causeOf)]
-    return { name: `random services against ${against}`, seed, against, known, ...(service && { service }) }
+    const admitted = against === 'stock' ? worseThanStock : worseThanRelease
+    const reported = this.reports.flat().map(causeOf)
+    return {
+      name: `random services against ${against}`,
+      seed,
+      against,
+      admitted,
+      reported,
+      ...(service && { service }),
+    }
   }
 
   /** Returns what there is to say about the run. A further service with a known cause gets one line. */

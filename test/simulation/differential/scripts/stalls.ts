@@ -200,8 +200,6 @@ export default {
     }
   }, 2),
   'no stall is reported while each record blocks the event loop for seconds': worksOff(sim => ({
-    // Such blocks make new connections time out, so commits would really be held up.
-    autoCommit: false,
     eachMessage: () => void (sim.clock.now += 7000),
   })),
   'no stall is reported in a deploy with hand-overs': staysZero({ partitions: 6 }, async (sim, watch) => {

@@ -1,6 +1,6 @@
 // Tells the causes of worse figures apart, by the choices that they need.
 import { type Choice, type Drawn, sizes } from './choices'
-import { type Figure, figureNames, kindOf } from './scales'
+import { type Admissible, type Figure, type Figures, figureNames, kindOf } from './scales'
 
 /** A service that is worse off, shrunk to the choices that matter. */
 export interface Worse {
@@ -15,6 +15,23 @@ export interface Cause {
   readonly name: string
   readonly figures: readonly Figure[]
   readonly needs: { readonly [Name in Choice]?: readonly unknown[] | 'any' }
+}
+
+/** A cause that is accepted. Each of its figures may be `times` the other side's, `plus` a margin, and no more. */
+export interface Admitted extends Omit<Cause, 'figures'> {
+  readonly ceilings: { readonly [Name in Admissible]?: readonly [times: number, plus: number] }
+}
+
+export const asCause = (admitted: Admitted): Cause => ({
+  ...admitted,
+  figures: Object.keys(admitted.ceilings) as Figure[],
+})
+
+/** Whether the cause may have made the figure worse, and the figure is within the cause's ceiling. */
+export function admits(admitted: Admitted, figure: Figure, service: Drawn, ours: Figures, other: Figures): boolean {
+  if (!choicesBehind(asCause(admitted), figure, service)) return false
+  const [times, plus] = admitted.ceilings[figure as Admissible]!
+  return ours[figure] <= times * other[figure] + plus
 }
 
 const isEvent = (name: string) => name === 'event' || name === 'secondEvent'

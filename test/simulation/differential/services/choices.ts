@@ -17,7 +17,8 @@ export const choices = {
   callbackMs: [0, 20, 1500],
   /** Whether the service keeps its state in those callbacks: it seeks, or writes and commits. */
   usesCallbacks: [false, true],
-  listens: [false, true],
+  /** What its listeners of REBALANCING and GROUP_JOIN do. Each blocks the process for a moment too. */
+  listens: ['no', 'logs', 'awaits', 'commits', 'pauses', 'commits and pauses', 'resumes', 'looks up'],
   sessionTimeout: [30_000, 10_000],
 
   handler: ['eachMessage', 'one by one', '20 at once', 'all at once', 'pool'],
@@ -106,6 +107,10 @@ const themes: Record<string, { choices: Choice[]; events: readonly Event[] }> = 
     choices: ['pauses', 'seeksBack', 'slow', 'maxBytes', 'concurrency'],
     events: ['none', 'join', 'replay', ...atBrokers],
   },
+  listeners: {
+    choices: ['listens', 'commits', 'defers', 'pauses', 'handsOver', 'pods'],
+    events: [...moves, 'coordinator', 'cut'],
+  },
   polls: {
     choices: ['minBytes', 'maxWaitTimeInMs', 'maxBytesPerPartition', 'brokers', 'traffic', 'backlogIn'],
     events: ['none', ...atBrokers],
@@ -166,6 +171,7 @@ export function specOf(drawn: Drawn): Spec {
   if (s.commits === 'auto' && defers) s.commits = 'each call'
   if (s.commits === 'uncommitted' && (defers || s.handler === 'eachMessage')) s.commits = 'each call'
   if (s.commits !== 'auto') reset('autoCommitInterval', 'autoCommitThreshold')
+  if (s.listens.startsWith('commits') && !commitsByHand(s)) s.listens = s.listens === 'commits' ? 'awaits' : 'pauses'
   if (s.handler === 'pool') {
     // A pool cannot say which of its records are done, so it has to finish them all.
     if (s.commits !== 'auto') s.handler = 'all at once'
@@ -190,6 +196,7 @@ export const without = (drawn: Drawn, some: readonly string[]): Drawn =>
 export const has = (spec: Spec, ...some: Event[]) => some.includes(spec.event) || some.includes(spec.secondEvent)
 export const hasOnly = (spec: Spec, ...some: Event[]) =>
   [spec.event, spec.secondEvent].every(event => event === 'none' || some.includes(event))
+export const commitsByHand = ({ commits }: Spec) => ['each step', 'each call', 'timer'].includes(commits)
 export const readsFromBeginning = ({ start }: Spec) => start === 'beginning' || start === 'commit'
 
 /** Reads the argument of `--service`. @throws if it has a name or a value that the table lacks */

@@ -25,7 +25,8 @@ export function isExact(spec: Spec): boolean {
   const hasTimer = defers !== 'no' || commits === 'timer' || pauses === 'now and then' || pauses === 'until due'
   const mayCrash = fails === 'outage' || fails === 'one partition' || failsAfterMs > 1000
   const movesUncommitted = has(spec, 'join', 'deploy') && (!commitsInHandler(spec) || spec.seeksBack)
-  return isCalm && isChecked(spec) && !hasTimer && !mayCrash && !movesUncommitted && onError !== 'seek'
+  const listenerActs = !['no', 'logs', 'awaits'].includes(spec.listens)
+  return isCalm && isChecked(spec) && !listenerActs && !hasTimer && !mayCrash && !movesUncommitted && onError !== 'seek'
 }
 
 /** Three of four seeds give an exact service. A long backlog would show nothing more about single records. */

@@ -183,7 +183,7 @@ async function happen(run: Played, event: Event): Promise<unknown> {
       cluster.fetchThrottleMs = event === 'throttle' ? 500 : 50
       const pending = [...cluster.delayedFetches]
       const hasHit = () => pending.length === 0 || pending.some(fetch => !cluster.delayedFetches.has(fetch))
-      await (event === 'throttle' ? sleep(5000) : sim.until(hasHit).then(() => sleep(40)))
+      await (event === 'throttle' ? sleep(5000) : sim.timeUntil(hasHit).then(() => sleep(40)))
       return (cluster.fetchThrottleMs = 0)
     }
     case 'broker restart':

@@ -9,7 +9,8 @@ import { Service } from '../../driver/service'
 import { Host, place } from '../../runtime/host'
 import { createRandom, mix } from '../../runtime/random'
 import { sleep, sum } from '../helpers'
-import { has, hasOnly, readsFromBeginning } from './choices'
+import { commitsByHand, has, hasOnly, readsFromBeginning } from './choices'
+import { listen } from './listeners'
 import type { World } from './world'
 
 /** SIGKILL follows SIGTERM after this time. */
@@ -45,6 +46,8 @@ export class Pod {
   private waiting: { at: TopicPartition; messages: KafkaMessage[] }[] = []
   private flushing: Promise<unknown> | undefined
   private isFull = false
+  /** True once a stop has paused the consumer for good, to write what is waiting. */
+  private isSaving = false
 
   constructor(
     readonly around: Surroundings,
@@ -55,7 +58,7 @@ export class Pod {
     const { sim, spec } = world
     const { maxWaitTimeInMs, minBytes, maxBytes, maxBytesPerPartition, sessionTimeout, readUncommitted } = spec
     const random = createRandom(mix(world.seed, 23))
-    const listeners = spec.listens ? { GROUP_JOIN: 0, ...someListeners(random, 20, 0.7) } : {}
+    const listeners = spec.listens !== 'no' ? { GROUP_JOIN: 0, ...someListeners(random, 20, 0.7) } : {}
     this.service = new Service(sim, pods.length, [sim.assigner], {
       ...{ maxWaitTimeInMs, minBytes, maxBytes, maxBytesPerPartition, sessionTimeout, readUncommitted },
       ...(spec.maxInFlightRequests && { maxInFlightRequests: spec.maxInFlightRequests }),
@@ -117,6 +120,7 @@ export class Pod {
         this.seekToStore(memberAssignment)
         world.sim.recorder.note('restart', service)
       })
+    listen(service, spec.listens, this)
     await service.subscribe()
     await (isWatched ? service : service.consumer).run(this.around.runOptions(this))
     if (spec.commits === 'timer') void this.every(5000, () => this.commit().catch(ignore))
@@ -147,12 +151,20 @@ export class Pod {
   private get allTopics() {
     return [...this.around.world.sim.cluster.topics.keys()].map(topic => ({ topic }))
   }
-  private pause(): void {
+  pause(): void {
     tryTo(() => this.service.consumer.pause(this.allTopics))
   }
   private resume(): void {
     for (const at of this.paused.values()) this.record('resume', at)
     if (this.isLive) tryTo(() => this.service.consumer.resume(this.allTopics))
+  }
+
+  /** Ends all pauses, as a listener does, unless the queue is full. Unlike `resume()`, it works during a hand-over. */
+  resumeAll(): void {
+    if (this.isFull || this.isSaving) return
+    for (const at of this.paused.values()) this.record('resume', at)
+    this.paused.clear()
+    tryTo(() => this.service.consumer.resume(this.allTopics))
   }
 
   /** @param pause that of a handler's payload */
@@ -209,12 +221,11 @@ export class Pod {
   /** Commits what is written, of one partition or of all, if the service commits by hand. */
   async commit(at?: TopicPartition): Promise<void> {
     const { service, finished } = this
-    const { commits } = this.around.world.spec
+    const { spec } = this.around.world
     const offsets = [...finished.values()].filter(each => !at || partitionKey(each) === partitionKey(at))
     for (const each of offsets) finished.delete(partitionKey(each))
-    if (['each step', 'each call', 'timer'].includes(commits) && offsets.length > 0)
-      await service.consumer.commitOffsets(offsets)
-    for (const each of commits === 'transaction' ? offsets : [])
+    if (commitsByHand(spec) && offsets.length > 0) await service.consumer.commitOffsets(offsets)
+    for (const each of spec.commits === 'transaction' ? offsets : [])
       await service
         .transact({ topics: [{ topic: each.topic, partitions: [each] }] }, { id: partitionKey(each) })
         .catch(this.exit)
@@ -269,7 +280,8 @@ export class Pod {
     service.process.run(async () => {
       setTimeout(() => this.kill(), gracePeriodMs)
       if (handsOver) await service.assignor?.handOver()
-      if (spec.defers !== 'no') this.pause()
+      this.isSaving = spec.defers !== 'no'
+      if (this.isSaving) this.pause()
       await this.save()
       await service.consumer.disconnect().catch(ignore)
       this.around.callbacks.ended(service.name)

@@ -34,6 +34,10 @@ export const scales = {
 
 export type Figure = keyof typeof scales
 type Kind = (typeof scales)[Figure][0]
+/** The figures that may be admitted to be worse. No reason excuses a loss, unread records or a crash. */
+export type Admissible = {
+  [Name in Figure]: (typeof scales)[Name][0] extends 'loss' | 'stall' | 'crash' ? never : Name
+}[Figure]
 export type Figures = Record<Figure, number>
 export const figureNames = Object.keys(scales) as Figure[]
 export const kindOf = (figure: Figure): Kind => scales[figure][0]

@@ -5,7 +5,7 @@ import type { ComparisonTask, Result } from '../../runner/tasks'
 import { mix } from '../../runtime/random'
 import { range } from '../helpers'
 import { Testbed } from '../testbed'
-import { choicesBehind, type Worse } from './causes'
+import { admits, asCause, choicesBehind, type Worse } from './causes'
 import { choices, type Drawn, draw, specOf, without } from './choices'
 import { figuresOf } from './figures'
 import { play, setupOf } from './play'
@@ -51,7 +51,7 @@ export class Search {
     const replays = range(3, 1).map(i => mix(seed, i))
     const judged = new Set<string>()
     for (const figure of figureNames) {
-      if (judged.has(kindOf(figure)) || !(await this.holds(drawn, figure, [seed]))) continue
+      if (judged.has(kindOf(figure)) || !(await this.isWorse(drawn, figure, seed))) continue
       const unexplained = await this.withoutKnown(drawn, figure)
       if (!unexplained) continue
       // A stall or a loss is shrunk although other seeds miss it, because the choices that do not matter may hide it.
@@ -70,31 +70,48 @@ export class Search {
 
   /**
    * Takes a choice that each known cause needs out of the service, so that it neither hides another cause nor is
-   * shrunk again. Returns null if no such choice leaves the service worse.
+   * shrunk again. If no such choice leaves the service worse, returns null, unless it exceeds the admitted ceilings.
    */
   private async withoutKnown(service: Drawn, figure: Figure): Promise<Drawn | null> {
-    const { known, seed } = this.task
-    const cause = known.find(each => choicesBehind(each, figure, service))
-    if (!cause) return service
-    for (const name of choicesBehind(cause, figure, service)!) {
+    const { admitted, reported, seed } = this.task
+    const causes = [...admitted.map(asCause), ...reported].filter(each => choicesBehind(each, figure, service))
+    for (const name of causes[0] ? choicesBehind(causes[0], figure, service)! : []) {
       const simpler = without(service, [name])
       const isSimpler = Object.keys(simpler).length < Object.keys(service).length
-      if (isSimpler && (await this.holds(simpler, figure, [seed]))) return this.withoutKnown(simpler, figure)
+      if (isSimpler && (await this.isWorse(simpler, figure, seed))) return this.withoutKnown(simpler, figure)
     }
+    const cause = (await this.admitting(service, figure, seed)) ?? causes.find(each => reported.includes(each))
+    if (!cause) return service
     if (!this.result.allowed!.includes(cause.name)) this.result.allowed!.push(cause.name)
     return null
   }
 
-  /** Whether the figure is worse with all of the seeds but `misses`. A loss may miss once more, unless it is better. */
+  /**
+   * Whether the figure is worse, and not admitted, with all of the seeds but `misses`. A loss may miss once more, unless
+   * it is better.
+   */
   private async holds(service: Drawn, figure: Figure, seeds: number[], misses = 0): Promise<boolean> {
-    const isStock = this.against === 'stock'
     if (figure === 'lost' && seeds.length > 1) misses++
     for (const seed of seeds) {
-      const [ours, other] = [await this.figures(service, seed, 'this'), await this.figures(service, seed, this.against)]
-      if (!isWorse(figure, ours, other, isStock) && misses-- === 0) return false
+      const counts = (await this.isWorse(service, figure, seed)) && !(await this.admitting(service, figure, seed))
+      if (!counts && misses-- === 0) return false
+      const [ours, other] = await this.bothSides(service, seed)
       if (figure === 'lost' && ours.lost < other.lost) return false
     }
     return true
+  }
+
+  private async isWorse(service: Drawn, figure: Figure, seed: number): Promise<boolean> {
+    return isWorse(figure, ...(await this.bothSides(service, seed)), this.against === 'stock')
+  }
+
+  private async admitting(service: Drawn, figure: Figure, seed: number) {
+    const sides = await this.bothSides(service, seed)
+    return this.task.admitted.find(each => admits(each, figure, service, ...sides))
+  }
+
+  private async bothSides(service: Drawn, seed: number): Promise<[ours: Figures, other: Figures]> {
+    return [await this.figures(service, seed, 'this'), await this.figures(service, seed, this.against)]
   }
 
   private async figures(service: Drawn, seed: number, side: Side): Promise<Figures> {
