@@ -21,6 +21,7 @@ export const encodedByKafkaJS = {
  * - The fallback itself needs `cluster.findGroupCoordinator`, and `cluster.connectionPoolBuilder.build`, which
  *   kafkajs 1 lacks. Without those methods, `kafka.consumer()` throws.
  * - `cluster.findBroker` and `cluster.fetchTopicsOffset` are not checked, because only the plain assigner wraps them.
+ * - If `producerBroker` or `encoder` differs, the package's loop runs without fencing transactions, and warns.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */
 const assumptions = {
@@ -51,6 +52,8 @@ const assumptions = {
     ...['requestQueue.requestTimeout', 'requestQueue.enforceRequestTimeout', 'requestQueue.maxInFlightRequests'],
   ],
   broker: ['allowAutoTopicCreation', 'authenticationTimeout'],
+  producerBroker: ['txnOffsetCommit', 'lookupRequest', 'versions', 'rootLogger'],
+  encoder: ['Int16', 'Int32', 'Int64', 'UVarInt', 'UVarIntString', 'UVarIntArray'].map(type => `write${type}`),
   runner: [
     ...['start', 'stop', 'commitOffsets', 'onCrash', 'retrier', 'logger.error'],
     ...['instrumentationEmitter.emit', 'instrumentationEmitter.emitter.listenerCount'],

@@ -21,6 +21,7 @@ export function modulesOf(cluster: KafkaJSCluster): Modules {
     Runner: load('consumer/runner', () => require('kafkajs/src/consumer/runner.js')),
     Batch: load('consumer/batch', () => require('kafkajs/src/consumer/batch.js')),
     Decoder: load('protocol/decoder', () => require('kafkajs/src/protocol/decoder.js')),
+    Encoder: load('protocol/encoder', () => require('kafkajs/src/protocol/encoder.js')),
     decodeMessageSet: load('protocol/messageSet/decoder', () => require('kafkajs/src/protocol/messageSet/decoder.js')),
     compression: load('protocol/message/compression', () =>
       require('kafkajs/src/protocol/message/compression/index.js'),

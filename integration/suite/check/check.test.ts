@@ -59,6 +59,11 @@ test.concurrent.each(flaws)(
   },
 )
 
+test('if the producers of kafkajs cannot be patched, only the fencing of transactions fails', async () => {
+  const { status, verdicts } = await checkWith('has other producers', sharedKafka, '--topic', topic)
+  expect({ status, verdicts }).toEqual({ status: 0, verdicts: { ...allWork, 'fencing of transactions': 'fails' } })
+})
+
 test('refuses a group with members, one with offsets, and one that it cannot describe', async () => {
   const group = await startGroup({ topics: { 'checked-in-use': 2 } })
   const flags = ['--topic', topic, '--group', group.groupId]

@@ -14,6 +14,7 @@ export const flaws: [flaw: string, feature: string, status: number, seen: string
   ['drops claims', 'sticky assignment', 1, 'would do'],
   ['gives a fourth member what others have', 'cooperative rebalance', 1, 'the same partition at once'],
   ['ends the generation at each rebalance', 'cooperative rebalance', 1, 'ILLEGAL_GENERATION'],
+  ['has no members in transactions', 'fencing of transactions', 0, 'lacks TxnOffsetCommit 3'],
   ['drops userData', 'hand-over', 0, 'did not wait'],
   ['has no instance ids', 'static membership', 0, 'the group rebalanced'],
   ['refuses LeaveGroup for others', 'removal of a crashed member', 0, 'GROUP_AUTHORIZATION_FAILED'],

@@ -74,6 +74,8 @@ const flaws = {
       sessionTimeout > 30_000 ? Promise.reject(createErrorFromCode(invalidSessionTimeout)) : send(),
     ),
   'has no leader epochs': () => offer(versions => delete versions[apiKeys.OffsetForLeaderEpoch]),
+  'has no members in transactions': () => offer(versions => (versions[apiKeys.TxnOffsetCommit] = { maxVersion: 2 })),
+  'has other producers': () => delete require('kafkajs/src/broker').prototype.txnOffsetCommit,
   'has no DescribeGroups': () => offer(versions => delete versions[apiKeys.DescribeGroups]),
   'answers no JoinGroup': () => tamper('joinGroup', () => new Promise(() => {})),
   'throws later': () =>

@@ -13,6 +13,8 @@ export interface Habits {
   isPool: boolean
   /** True once a GROUP_JOIN listener has called `resume()` (see `LastingPauses`). */
   resumesAtJoin: boolean
+  /** True once the consumer has committed a record that no `sendOffsets()` had covered (see `Fence`). */
+  commitsAhead?: true
 }
 
 /** Creates the objects that exist once per kafkajs consumer, and are reused by every `consumer.run()` and restart. */

@@ -10,6 +10,7 @@ import { readFetchResponse } from './fetch-response'
 import { metadataApi, metadataCall } from './metadata'
 import { offsetCommitApi, readOffsetCommitResponse, writeOffsetCommit } from './offset-commit'
 import { stableOffsetsApi, stableOffsetsCall } from './stable-offsets'
+import { txnOffsetCommitApi } from './txn-offset-commit'
 
 /** kafkajs lets a Fetch take this much longer than its `maxWaitTime`, even if that exceeds `requestTimeout`. */
 const networkDelayMs = 100
@@ -71,6 +72,7 @@ export function brokerOf(line: Line): Broker {
 
   return {
     issuesMemberIds: newest(apiKeys.JoinGroup) >= 4,
+    fencesTransactions: offers(txnOffsetCommitApi),
     // Fetch version 15 came with Kafka 3.5. No version reveals the earlier releases that have the fix.
     updatesTimeouts: newest(fetchApi.apiKey) >= 15,
     // Metadata version 11 came with Kafka 2.8.

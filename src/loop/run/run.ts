@@ -12,9 +12,11 @@ import { now } from '../../support/timing'
 import type { Group } from '../group/group'
 import { Member } from '../group/member'
 import { Membership } from '../group/membership'
+import { hookProducers } from '../hook'
 import { ConsumeLoop } from '../records/consume-loop'
 import type { RunState } from '../records/state'
 import { Events } from './events'
+import { Fence } from './fence'
 import { RebalanceEvents } from './rebalance-events'
 import { serviceOf } from './service'
 
@@ -38,6 +40,7 @@ export class Run {
   private readonly events: Events
   private readonly member: Member
   private readonly rebalanceEvents: RebalanceEvents
+  private readonly fences: Map<object, Fence> | undefined
   private ending: Promise<void> | undefined
   private wasStopped = false
   private heartbeatEventAt = now()
@@ -62,6 +65,11 @@ export class Run {
       heartbeat: () => this.heartbeat(),
       failed: this.failed,
     })
+    try {
+      this.fences = hookProducers(runner.consumerGroup.cluster, modules).set(this, new Fence(this.loop))
+    } catch (error) {
+      group.reporter.featureUnavailable('Patching the producers', error, 'transactions are not fenced')
+    }
   }
 
   /**
@@ -155,6 +163,7 @@ export class Run {
     this.ending ??= this.loop
       .stop()
       .then(() => this.member.stop())
+      .finally(() => this.fences?.delete(this))
       .then(() => this.loop.fetcherStopped)
       .finally(() => (this.hasEnded = true))
     return this.ending

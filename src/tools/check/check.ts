@@ -7,7 +7,7 @@ import { GroupConnection } from '../cluster/connection'
 import { clusterError, rootCause } from '../cluster/failure'
 import { CommandError, UsageError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
-import { type FeatureCheck, handOver, removeCrashed, restartStatic } from './feature-checks'
+import { type FeatureCheck, findFencing, handOver, removeCrashed, restartStatic } from './feature-checks'
 import { type Feature, type Finding, fails, failsWith, lineOf, tooFewPartitions, twoOwners, untested } from './findings'
 import { CheckGroup } from './group'
 import { Latency, moveCloser } from './latency'
@@ -149,6 +149,7 @@ export class Check {
     const warnings = group.takeWarnings()
     report('sticky assignment', { ...sticky, warnings })
     report('cooperative rebalance', { ...cooperative, warnings })
+    report('fencing of transactions', await this.attempt(group, (_, limit) => findFencing(connection, limit, warnings)))
     showProgress('the hand-over')
     report('hand-over', await this.attempt(group, handOver))
     showProgress('the removal of a crashed member')

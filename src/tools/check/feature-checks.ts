@@ -93,3 +93,11 @@ export async function removeCrashed(
     void killed.stop()
   }
 }
+
+/** Begins no transaction, because that would need a further permission, and make Kafka create an internal topic. */
+export async function findFencing({ cluster }: GroupConnection, limit: TimeLimit, warnings: string[]) {
+  if (warnings.join().includes('Patching the producers')) return fails('the producers of this kafkajs are different')
+  const asked = cluster.sendToAny(async broker => broker)
+  const { fencesTransactions } = await limit.wait(asked, 'no broker has answered')
+  return fencesTransactions ? works('the broker offers TxnOffsetCommit 3') : fails('the broker lacks TxnOffsetCommit 3')
+}

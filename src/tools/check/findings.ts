@@ -8,6 +8,7 @@ import { TimedOut } from './time-limit'
 export const features = {
   'sticky assignment': 'a rebalance moves more partitions than it has to',
   'cooperative rebalance': 'all partitions pause in a rebalance, as in stock kafkajs',
+  'fencing of transactions': 'a pod that has dropped out of its group can double its output, as in stock kafkajs',
   'hand-over': 'a deploy moves each partition about twice, and onWarmUp cannot prepare it',
   'static membership': 'groupInstanceId does not spare a deploy its rebalances',
   'removal of a crashed member': 'partitions wait for sessionTimeout after a crash, as in stock kafkajs',

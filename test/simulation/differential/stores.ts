@@ -46,7 +46,7 @@ export class Database {
 }
 
 const counted = 'the checker sees handler calls, and the script counts what is stored'
-const judgedByDatabase: NonNullable<Setup['breaks']> = {
+export const judgedByDatabase: NonNullable<Setup['breaks']> = {
   lost: counted,
   skipped: counted,
   foreignCommit: counted,

@@ -4,7 +4,16 @@ import type { Service } from '../driver/service'
 import { createRandom, mix, type Random } from '../runtime/random'
 import { range, sleep, topic } from './helpers'
 import type { Script } from './script'
-import { type Database, offsetsAfter, type Row, rowsOf, withDatabase, withoutListeners } from './stores'
+import {
+  type Database,
+  judgedByDatabase,
+  offsetsAfter,
+  type Row,
+  rowsOf,
+  withDatabase,
+  withoutListeners,
+} from './stores'
+import type { Testbed } from './testbed'
 
 const steps = ['work', 'resolve', 'send', 'heartbeat', 'commit'] as const
 type Step = (typeof steps)[number]
@@ -96,7 +105,21 @@ function drawLoop(random: Random): Drawn {
   return isCorrect(loop) && (isExposed || random.chance(0.3)) ? loop : drawLoop(random)
 }
 
-/** A random correct loop in steady traffic. Three times, a second member joins, and one of the two leaves. */
+const sessionTimeout = 30_000
+
+/** Makes a pod drop out of its group. */
+const faults = {
+  removed: (sim: Testbed) => sim.members > 0 && sim.expelFirst(),
+  frozen(_: Testbed, { process }: Service) {
+    process.freeze(sessionTimeout + 5000)
+    return sleep(sessionTimeout + 5000)
+  },
+}
+
+/**
+ * A random correct loop in steady traffic. Three times, a second member joins, and one of the two leaves. In between,
+ * one of them may be removed from the group, or frozen beyond its session.
+ */
 export const randomLoop =
   (seed: number): Script =>
   async testbed => {
@@ -114,26 +137,36 @@ export const randomLoop =
         joinMs: random.int(1000, 9000),
         leaveMs: random.logUniform(100, 10_000),
         leaver: random.int(0, 1),
+        fault: random.pick([null, 'removed', 'frozen'] as const),
+        faultMs: random.logUniform(100, 10_000),
+        victim: random.int(0, 1),
       })),
     }
     const { assigner, partitions, workMs, revokedMs, listener } = spec
-    const { sim, database } = withDatabase(testbed, { assigner, partitions, records: 6 })
+    const twoOwners = 'a call goes on with its batch after its pod has dropped out, and its transaction is refused'
+    const breaks = { ...judgedByDatabase, ...(spec.visits.some(({ fault }) => fault) && { twoOwners }) }
+    const { sim, database } = withDatabase(testbed, { assigner, partitions, records: 6, breaks })
     sim.trace?.(JSON.stringify({ ...loop, ...spec }))
     const work = () => sleep(workMs * random.between(0.75, 1.25))
     let interruptions = 0
     const onFailure = () => sleep(spec.abortMs).then(() => interruptions++)
     const start = () => {
       const service = withoutListeners(sim, {
+        sessionTimeout,
         assignor: revokedMs ? { onPartitionsRevoked: () => sleep(revokedMs) } : {},
       })
       if (listener) service.on(listener, () => {})
-      return startLoop(service, database, { ...loop, work, onFailure })
+      // A freeze stops only the timers that were set in the pod's process.
+      return new Promise<Service>(resolve =>
+        service.process.run(() => resolve(startLoop(service, database, { ...loop, work, onFailure }))),
+      )
     }
 
     const end = sim.stream(loop.per === 'batch' ? workMs / 2 : 3 * workMs, 3)
     const members = [await start()]
-    for (const { joinMs, leaveMs, leaver } of spec.visits) {
+    for (const { joinMs, leaveMs, leaver, fault, faultMs, victim } of spec.visits) {
       members.push(await sleep(joinMs).then(start))
+      if (fault) await sleep(faultMs).then(() => faults[fault](sim, members[victim]!))
       await sleep(leaveMs).then(() => members.splice(leaver, 1)[0]!.consumer.disconnect())
     }
     await sleep(3000).then(end)

@@ -55,7 +55,7 @@ export class Cluster {
   /** By transactional id: the offsets that an open transaction has sent. They take effect after it commits. */
   readonly transactions = new Map<string, TopicOffsets[]>()
   /** Tests set an error code here so brokers reject that kind of request. `group` means all coordinator requests. */
-  refusals = { fetch: 0, commit: 0, join: 0, heartbeat: 0, group: 0, authentication: 0 }
+  refusals = { fetch: 0, commit: 0, transaction: 0, join: 0, heartbeat: 0, group: 0, authentication: 0 }
   /** Until this virtual time the coordinator delays its Heartbeat responses. This simulates a slow coordinator. */
   heartbeatsWaitUntil = 0
   /** A SASL session's lifetime in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */

@@ -39,6 +39,15 @@ export class Coordinator extends Membership {
     return 0
   }
 
+  /**
+   * A TxnOffsetCommit that names a member has to come from the group's present generation (KIP-447). Unlike an
+   * OffsetCommit, it is accepted between JoinGroup and SyncGroup, and renews no session.
+   */
+  transactionError(request: MemberRequest) {
+    if (request.generation < 0 && !request.memberId) return 0
+    return this.loading ? errors.loadInProgress : this.requestError(request)
+  }
+
   /** Called when the broker stops being the coordinator. Held JoinGroup and SyncGroup requests get NOT_COORDINATOR. */
   end() {
     this.loading = true

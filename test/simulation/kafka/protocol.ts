@@ -90,7 +90,20 @@ export const requests = {
   ),
   InitProducerId: api(22, 1, {}),
   AddOffsetsToTxn: api(25, 1, {}),
-  TxnOffsetCommit: api(28, 1, { id: string, groupId: string, ...producer, topics: byTopic(committed) }),
+  TxnOffsetCommit: api(
+    28,
+    1,
+    {
+      id: string,
+      groupId: string,
+      ...producer,
+      generation: since(3, int32),
+      memberId: since(3, string),
+      instanceId: since(3, nullableString),
+      topics: byTopic({ offset: int64, epoch: since(2, int32), metadata: string }),
+    },
+    { max: 3, flexibleSince: 3 },
+  ),
   EndTxn: api(26, 1, { id: string, ...producer, commits: int8 }),
 }
 

@@ -178,9 +178,12 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   InitProducerId: (_, { respond }) => respond({ producerId: 1 }),
   AddOffsetsToTxn: (_, { respond }) => respond({}),
 
-  TxnOffsetCommit({ id, topics }, { cluster: { transactions }, respond }) {
-    transactions.set(id, [...(transactions.get(id) ?? []), ...topics])
-    respond({ topics })
+  TxnOffsetCommit({ id, topics, generation = -1, memberId = '', instanceId = null }, { cluster, log, respond }) {
+    const { transactions, group, refusals } = cluster
+    const error = refusals.transaction || group.transactionError({ generation, memberId, instanceId })
+    if (error) log(`generation ${generation}`, error)
+    else transactions.set(id, [...(transactions.get(id) ?? []), ...topics])
+    respond({ topics: mapPartitions(topics, (_, { partition }) => ({ partition, error })) })
   },
 
   EndTxn({ id, commits }, { cluster: { transactions, group }, log, respond }) {

@@ -54,6 +54,12 @@ export const plantedBugs: Record<string, Edit & { kind: string; inServices?: tru
     kind: 'the transactional loop',
     inServices: true,
   },
+  'a transaction does not name its member': {
+    pattern: /if \(!fence\)/,
+    replacement: 'if (true)',
+    kind: 'the transactional loop',
+    inServices: true,
+  },
   'no request borrows a connection': {
     pattern: /lenderFor\(sender\) \{/,
     replacement: '$& return undefined;',

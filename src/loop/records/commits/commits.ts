@@ -13,6 +13,8 @@ import { type CommittedOffset, noOffset } from './committed-offset'
 export class Commits {
   readonly limits: CommitLimits
   readonly queue: CommitQueue
+  /** The names of the partitions whose next owner would start at the end, until a transaction has sent an offset. */
+  readonly withoutOffset = new Set<string>()
   /** The partitions whose position has changed since their last commit was queued. An auto commit checks only these. */
   private readonly dirty = new Set<PartitionState>()
   /** Every partition whose position may differ from its committed offset. `uncommitted()` removes those that do not. */
@@ -151,7 +153,7 @@ export class Commits {
   private commitResolved(isIncluded: (state: PartitionState) => boolean, isUrgent = false): void {
     if (!this.run.service.autoCommit) return
     for (const state of this.dirty) {
-      if (!isIncluded(state)) continue
+      if (!isIncluded(state) || state.committed.last === 'refusal') continue
       this.dirty.delete(state)
       const { position } = state.cursor
       if (position !== this.sentOffset(state) && position !== null) this.addAutoCommit(state, position)
@@ -243,7 +245,7 @@ export class Commits {
       )
     if (turn) turn.pendingCommits++
     // An earlier `sendOffsets()` is noted first, so that it is not taken for newer than this commit.
-    if (state) this.refreshed(state).commitQueued(offset)
+    if (state) this.queued(state, offset)
     if (state && !state.cursor.isPast(offset)) this.dirty.delete(state)
     if (state) this.maybeUncommitted.add(state)
     const error = await new Promise(resolve => this.queue.add({ topic, name, entry: { ...entry }, state }, resolve))
@@ -256,10 +258,15 @@ export class Commits {
     if (error && !(state && typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
   }
 
+  private queued(state: PartitionState, offset: bigint): void {
+    if (offset > this.committedOffset(state) && state.committed.last) this.run.habits.commitsAhead = true
+    state.committed.commitQueued(offset)
+  }
+
   /** Queues a commit that the service has not asked for, and does not wait for. */
   private addAutoCommit(state: PartitionState, offset: bigint, ended = this.autoCommitEnded): void {
     if (offset < 0n) return
-    state.committed.commitQueued(offset)
+    this.queued(state, offset)
     this.queue.add({ topic: state.topic, name: state.name, entry: entryOf(state, offset), state }, ended)
   }
 

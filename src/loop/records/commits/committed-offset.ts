@@ -12,6 +12,8 @@ const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 export class CommittedOffset {
   /** The group's committed offset as far as this member knows; null if there is none. */
   offset: bigint | null = null
+  /** Which came later: a handler's call, or a refusal by `Fence`, after which the service may drop its records. */
+  last: 'delivery' | 'refusal' | null = null
   /** The offset at which reading began, if the group had no committed offset. */
   private initial: bigint | null = null
   /**
@@ -100,6 +102,7 @@ export class CommittedOffset {
   sought(): void {
     this.wasSought = true
     this.interruptedFrom = null
+    this.last &&= 'delivery'
   }
 
   /** Records the offset of a `sendOffsets()`. It counts as committed, although the transaction may yet be aborted. */
@@ -127,14 +130,15 @@ export class CommittedOffset {
     const before = this.uncommittedFrom
     if (before === null || before < 0n || from < before) this.uncommittedFrom = from
     this.deliveredTo = to
+    this.last = 'delivery'
   }
 
   /**
    * Records the end of an interrupted handler call, whose records began at `from`. An offset that was sent right before
-   * those records is in doubt too, because its transaction may span several calls.
+   * those records is in doubt too, because its transaction may span several calls. After a refusal, all are.
    */
   interrupted(from: bigint): void {
-    if (this.inTransaction !== null && this.inTransaction >= from) this.interruptedFrom = from
+    if (this.last === 'refusal' || (this.inTransaction ?? noOffset) >= from) this.interruptedFrom = from
   }
 
   /** Records that a commit of `offset` has been queued. */

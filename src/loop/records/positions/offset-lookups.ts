@@ -114,7 +114,7 @@ export class OffsetLookups {
     if (state.cursor.lookup === 'rewind') return 'rewind'
     if (state.partition.phase === 'waiting') return 'early'
     if (isUnstable(state.backoff.error) && this.starts.needsLogEnd(state)) return 'early'
-    return this.ownTransactions.mayBeOpen(state) ? 'own-start' : 'start'
+    return this.ownTransactions.mayBeOpen(state, this.run.turns.has(state.name)) ? 'own-start' : 'start'
   }
 
   private async fetchCommitted(states: readonly PartitionState[]) {

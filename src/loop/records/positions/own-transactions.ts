@@ -1,3 +1,4 @@
+import { maxBackoffMs } from '../../../cluster/failures'
 import type { Round } from '../../../report/reporter'
 import { now } from '../../../support/timing'
 import type { Group } from '../../group/group'
@@ -13,6 +14,7 @@ import { markerMs } from './rewinds'
 export class OwnTransactions {
   /** The last record that a handler got, for the partitions that have come straight back. */
   private readonly regained = new WeakMap<PartitionState, bigint>()
+  private readonly callSeenUntil = new WeakMap<PartitionState, number>()
   private isFirstRound = true
 
   /** @param givenUp outlasts the run, because a transaction may stay open across `stop()` or a CRASH */
@@ -36,9 +38,10 @@ export class OwnTransactions {
     this.isFirstRound = false
   }
 
-  /** Whether a transaction that is still pending may be the service's own open one. */
-  mayBeOpen(state: PartitionState): boolean {
-    return this.regained.has(state) && now() - state.assignedAt >= markerMs
+  /** Whether a pending transaction may be the service's own open one. A call that still runs may yet commit it. */
+  mayBeOpen(state: PartitionState, isCallRunning: boolean): boolean {
+    if (isCallRunning) this.callSeenUntil.set(state, now() + maxBackoffMs)
+    return this.regained.has(state) && now() - (this.callSeenUntil.get(state) ?? state.assignedAt) >= markerMs
   }
 
   /**

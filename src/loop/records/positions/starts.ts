@@ -81,6 +81,7 @@ export class Starts {
 
   committedFound(state: PartitionState, committed: bigint | null): void {
     const end = this.endsAtAssignment.get(state) ?? null
+    if (committed === null && !this.run.service.fromBeginning(state.topic)) this.commits.withoutOffset.add(state.name)
     if (committed !== null) {
       state.committed.foundAtAssignment(committed)
       state.cursor.startFound(committed)

@@ -1,0 +1,341 @@
+// Services with one producer for each pod, whose `sendOffsets()` names the group's member (KIP-447).
+import type { Producer } from 'kafkajs'
+import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
+import { errors } from '../../kafka/protocol'
+import { asStock, at, below, none, outcome, quick, range, sleep, some, topic } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
+import { offsetsAfter, type Row, rowOf, rowsOf, withDatabase, withoutListeners } from '../stores'
+import type { Setup } from '../testbed'
+
+type Write = (rows: Row[], beforeOffsets?: () => unknown) => Promise<void>
+type Count = (count: number) => boolean
+const log = () => {}
+
+function world(testbed: Parameters<Script>[0], setup: Setup = {}) {
+  const { sim, database } = withDatabase(testbed, setup)
+  const failures: string[] = []
+
+  /** Writes rows in transactions of `producer`, which are aborted if `sendOffsets()` fails. */
+  const writer =
+    (producer: Producer, consumerGroupId = 'group'): Write =>
+    async (rows, beforeOffsets) => {
+      const transaction = await producer.transaction()
+      await beforeOffsets?.()
+      const topics = [{ topic, partitions: offsetsAfter(...rows) }]
+      await transaction.sendOffsets({ consumerGroupId, topics }).catch(async error => {
+        failures.push(error.type)
+        await transaction.abort()
+        throw error
+      })
+      await transaction.commit()
+      database.write(...rows)
+    }
+
+  async function start(run: (write: Write, pod: Service) => RunOptions, options?: ServiceOptions) {
+    const pod = withoutListeners(sim, { ...quick, retry: { retries: 0 }, ...options })
+    pod.on('CRASH', event => pod.record('CRASH', event))
+    const write = writer(await pod.producer())
+    await pod.start({ autoCommit: false, ...run(write, pod) })
+    return { pod, write }
+  }
+
+  /** Removes the first member, and keeps it from joining for `ms`. */
+  async function dropOut(ms: number) {
+    sim.expelFirst()
+    sim.cluster.refusals.join = errors.coordinatorNotAvailable
+    await sleep(ms)
+    sim.cluster.refusals.join = 0
+  }
+
+  function expelAndWait(ms: number) {
+    sim.expelFirst()
+    return sleep(ms)
+  }
+
+  function expect(repeated: Count | undefined, refusals: Count) {
+    sim.check('lost', database.lost, none)
+    if (repeated) sim.check('repeated', database.repeated, repeated)
+    sim.check('refusals', failures.length, refusals)
+    const lines = sim.services.flatMap(pod => pod.lines).filter(({ event }) => event === 'transaction-refused')
+    sim.check('refusalsWithoutOneLine', Math.abs(failures.length - lines.length), none)
+    sim.check('crashes', sim.crashes, none)
+  }
+  return { sim, database, failures, writer, start, dropOut, expelAndWait, expect }
+}
+
+/** Returns a function that calls `action` only the first time. */
+function once(action: () => unknown) {
+  const left = [action]
+  return () => left.pop()?.()
+}
+
+interface Removal {
+  setup?: Setup
+  run?: RunOptions
+  options?: ServiceOptions
+  onlyLogs?: true
+  pods?: number
+}
+
+/** The first pod is removed from its group in mid-transaction, and goes on after `waitMs`. */
+const removed =
+  (waitMs: number, { setup, run, options, onlyLogs, pods = 2 }: Removal = {}): Script =>
+  async testbed => {
+    const { sim, start, expelAndWait, expect } = world(testbed, { partitions: 4, ...setup })
+    const fault = once(() => expelAndWait(waitMs))
+    for (const index of range(pods))
+      await start(
+        write => ({
+          ...run,
+          eachBatch: payload => write(rowsOf(payload), index ? log : fault).catch(onlyLogs && log),
+        }),
+        index ? {} : options,
+      )
+    for (const _ of range(3)) await sleep(10_000).then(() => sim.fill(5))
+    await sleep(10_000)
+    expect(none, count => count === 1)
+  }
+
+interface Buffered {
+  /** Whether the records of a failed flush stay in the buffer. */
+  retries?: true
+  run?: RunOptions
+  options?: ServiceOptions
+  refusals?: Count
+}
+
+/** A timer flushes a buffer. The pod drops out for 3 s. */
+const flushedByTimer =
+  ({ retries, run, options, refusals = some }: Buffered): Script =>
+  async testbed => {
+    const { sim, start, dropOut, expect } = world(testbed, { partitions: 2 })
+    const buffer: Row[] = []
+    const { write } = await start(() => ({ ...run, eachMessage: payload => buffer.push(rowOf(payload)) }), options)
+    const end = sim.stream(100)
+    void sleep(options?.fromBeginning === false ? 500 : 3500).then(() => dropOut(3000))
+    void sleep(options?.fromBeginning === false ? 400 : 15_000).then(end)
+    for (const _ of range(25)) {
+      const rows = await sleep(1000).then(() => buffer.splice(0))
+      if (rows.length > 0) await write(rows).catch(() => retries && buffer.unshift(...rows))
+    }
+    expect(undefined, refusals)
+  }
+
+/** One flush is refused and dropped. The next comes when the pod has its partition again, but has not read it yet. */
+const restOfTheBuffer = withoutStock(async testbed => {
+  const { start, dropOut, expect } = world(testbed, { records: 10 })
+  const buffer: Row[] = []
+  const assignor = { onPartitionsAssigned: () => buffer.length > 0 && write(buffer.splice(0)) }
+  const { write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }), { assignor })
+  await sleep(1000)
+  await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
+  await sleep(5000).then(() => write(buffer.splice(0)))
+  expect(undefined, some)
+})
+
+/** A call from before the removal flushes a buffer, to which the other worker has added records since the rejoin. */
+const sharedBuffer = (running: 'idle' | 'flushes' | 'returns') =>
+  withoutStock(async testbed => {
+    const { sim, start, expelAndWait, expect } = world(testbed, { partitions: 2 })
+    const buffer: Row[] = []
+    const { write } = await start(write => ({
+      partitionsConsumedConcurrently: 2,
+      autoCommit: running === 'returns',
+      async eachBatch(payload) {
+        const isFirst = sim.now < 2000
+        if (running === 'flushes' && payload.batch.firstOffset() === '5') {
+          await sleep(10_000)
+          return write([...buffer.splice(0), ...rowsOf(payload)])
+        }
+        buffer.push(...rowsOf(payload))
+        if (isFirst) await expelAndWait(20_000).then(() => write(buffer.splice(0)).catch(log))
+        else if (running === 'returns' && sim.now < 20_000) await sleep(6000)
+        else if (running === 'returns') await write(buffer.splice(0))
+      },
+    }))
+    sim.send(0, 5)
+    await sleep(17_000).then(() => sim.send(1, 5))
+    if (running === 'flushes') await sleep(1000).then(() => sim.send(1, 5))
+    await sleep(30_000).then(() => write(buffer.splice(0)))
+    expect(running === 'flushes' ? undefined : none, count => count === 1)
+  })
+
+/** Each worker has its own producer. One call is refused while the other worker's is in its transaction. */
+const innocentWorker = withoutStock(async testbed => {
+  const { sim, writer, start, expelAndWait, expect } = world(testbed, { partitions: 2 })
+  sim.group.offsets.markerMs = 200
+  const faults = [once(() => expelAndWait(20_000)), once(() => sleep(6000))]
+  await start((_, pod) => ({
+    partitionsConsumedConcurrently: 2,
+    async eachBatch(payload) {
+      const { partition } = payload.batch
+      await writer(await pod.producer(String(partition)))(rowsOf(payload), faults[partition])
+    },
+  }))
+  sim.send(0, 5)
+  await sleep(17_000).then(() => sim.send(1, 5))
+  await sleep(20_000)
+  expect(none, count => count === 1)
+})
+
+/** The only pod is removed between `sendOffsets()` and `commit()`, and has its partition again long before the commit. */
+const commitsLate: Script = async testbed => {
+  const { sim, database, start, expelAndWait, expect } = world(testbed, { records: 5 })
+  sim.group.offsets.markerMs = 200
+  const fault = once(() => expelAndWait(5000))
+  await start((_, pod) => ({
+    async eachBatch(payload) {
+      const transaction = await (await pod.producer()).transaction()
+      await transaction.sendOffsets({ consumerGroupId: 'group', topics: [{ topic, partitions: [at(5)] }] })
+      await fault()
+      await transaction.commit()
+      database.write(...rowsOf(payload))
+    },
+  }))
+  await sleep(15_000)
+  expect(none, none)
+}
+
+const retriesInItsCall: Script = async testbed => {
+  const { sim, database, start } = world(testbed, { records: 5 })
+  const fault = once(() => sim.expelFirst())
+  await start(write => ({
+    async eachBatch(payload) {
+      while ((await outcome(write(rowsOf(payload), fault))) === 'rejects') await sleep(500)
+    },
+  }))
+  await sleep(1000).then(() => sim.send(0, 5))
+  sim.check('waitMs', await sim.until(() => sim.committed[0] === 10), below(quick.sessionTimeout + 2000))
+  sim.check('lost', database.lost, 0)
+}
+
+/** The coordinator has begun a new generation, and the response that says so takes 500 ms. */
+const survivesARound: Script = async testbed => {
+  const { sim, start, expect } = world(testbed, { records: 5 })
+  const rows: Row[] = []
+  const { pod, write } = await start(() => ({ eachMessage: payload => rows.push(rowOf(payload)) }))
+  await sleep(1000)
+  const joining = new Promise(resolve => pod.atNext('JoinGroup', link => resolve(sim.delayResponse(link, 500))))
+  sim.cluster.refusals.heartbeat = errors.rebalanceInProgress
+  await joining
+  sim.cluster.refusals.heartbeat = 0
+  await write(rows)
+  expect(none, none)
+  sim.check('requests', pod.sent('TxnOffsetCommit').length, count => count > 1 && count < 6)
+}
+
+/** Two consumers of one `Kafka` instance. One hangs in mid-transaction, and leaves its partition to the other. */
+const twoConsumers = withoutStock(async testbed => {
+  const { sim, writer, start, database, failures } = world(testbed, { partitions: 2 })
+  let fault: () => unknown = log
+  const { pod } = await start(write => ({ eachBatch: payload => write(rowsOf(payload), fault) }), {
+    assignor: { maxPollIntervalMs: 3000 },
+  })
+  const write = writer(await pod.producer('other'))
+  const partitionAssigners = [sim.modules.plugin.cooperativeStickyAssignor()]
+  const other = pod.kafka.consumer({ groupId: 'group', partitionAssigners, ...quick })
+  await other.connect()
+  await other.subscribe({ topic, fromBeginning: true })
+  await other.run({ autoCommit: false, eachBatch: payload => write(rowsOf(payload)) })
+  await sleep(2000).then(() => sim.fill(5))
+  await sleep(2000)
+  fault = once(() => sleep(10_000))
+  sim.fill(5)
+  await sleep(8000)
+  sim.check('lostMeanwhile', database.lost, 0)
+  await sleep(10_000)
+  sim.check('repeated', database.repeated, 0)
+  sim.check('refusals', failures.length, 1)
+})
+
+/** A transaction while the pod is out of its group, or has stopped. It has to go out as with kafkajs. */
+const unfenced =
+  (
+    prepare: (parts: ReturnType<typeof world>) => unknown,
+    choose: (pod: Service, parts: ReturnType<typeof world>) => Promise<Write>,
+  ): Script =>
+  async testbed => {
+    const parts = world(testbed, { records: 5 })
+    const { sim, start, dropOut } = parts
+    await prepare(parts)
+    const { pod } = await start(() => ({}))
+    const write = await sleep(1000).then(() => choose(pod, parts))
+    if (sim.members > 0) void dropOut(5000)
+    sim.check('outcome', await sleep(1000).then(() => outcome(write([{ partition: 0, offset: 4 }]))), 'resolves')
+  }
+const ownProducer = async (pod: Service, { writer }: ReturnType<typeof world>) => writer(await pod.producer())
+
+/** The coordinator answers with `error` for 100 ms. */
+const otherError =
+  (error: number): Script =>
+  async testbed => {
+    const { sim, start, failures } = world(testbed, { records: 5 })
+    const { pod, write } = await start(() => ({}))
+    const producer = await pod.producer()
+    const requests: string[] = []
+    producer.on(producer.events.REQUEST, ({ payload }) => requests.push(payload.apiName))
+    sim.cluster.refusals.transaction = error
+    pod.atNext('TxnOffsetCommit', () => sleep(100).then(() => (sim.cluster.refusals.transaction = 0)))
+    sim.check('outcome', await outcome(write([{ partition: 0, offset: 4 }])), asStock)
+    sim.check('failures', failures, asStock)
+    sim.check('requests', requests, asStock)
+    sim.check('logged', pod.hasLogged(/Response TxnOffsetCommit/), true)
+  }
+
+const otherInternals = withoutStock(async testbed => {
+  const { sim, dropOut } = world(testbed, { records: 5 })
+  const pod = withoutListeners(sim, {
+    wrap: assigner => config => {
+      const { brokerPool } = config.cluster as unknown as { brokerPool: { createBroker(options: object): object } }
+      const createBroker = brokerPool.createBroker.bind(brokerPool)
+      brokerPool.createBroker = options => Object.assign(createBroker(options), { lookupRequest: undefined })
+      return assigner(config)
+    },
+  })
+  await pod.start()
+  await sleep(1000)
+  void dropOut(5000)
+  sim.check('outcome', await outcome(pod.transact({ topics: [{ topic, partitions: [at(5)] }] })), 'resolves')
+  sim.check('warns', pod.hasLogged(/producerBroker.lookupRequest.*transactions are not fenced/), true)
+  sim.check('fallsBack', pod.hasLogged(/fallback-to-kafkajs/), false)
+})
+
+export default {
+  'fencing: a removed pod that goes on at once': removed(0),
+  'fencing: a removed pod that goes on when it has joined again': removed(5000),
+  'fencing: the only pod gets its partitions back': removed(5000, { pods: 1 }),
+  'fencing: one of ten pods is removed': removed(5000, { pods: 10, setup: { partitions: 20 } }),
+  'fencing: with autoCommit': removed(5000, { run: { autoCommit: true } }),
+  'fencing: with autoCommit, and the error is only logged': removed(0, { run: { autoCommit: true }, onlyLogs: true }),
+  'fencing: the error is only logged': removed(0, { onlyLogs: true }),
+  'fencing: a static member': removed(0, { options: { assignor: { groupInstanceId: 'a' } } }),
+  'fencing: an eager member': removed(5000, { setup: { assigner: 'sticky' } }),
+  'fencing: a timer drops the records of a refused flush': flushedByTimer({}),
+  'fencing: a timer retries its buffer': flushedByTimer({ retries: true }),
+  'fencing: a buffer that autoCommit has covered is not refused': flushedByTimer({
+    run: { autoCommit: true },
+    refusals: none,
+  }),
+  'fencing: records before which the next owner would not start are not refused': flushedByTimer({
+    options: { fromBeginning: false },
+    refusals: none,
+  }),
+  'fencing: the rest of a buffer does not commit the refused records': restOfTheBuffer,
+  'fencing: a refusal delivers the records of other partitions again': sharedBuffer('idle'),
+  'fencing: a running call does not commit past the refused records': sharedBuffer('flushes'),
+  'fencing: autoCommit does not commit the refused records': sharedBuffer('returns'),
+  "fencing: a refusal neither refuses nor repeats another worker's transaction": innocentWorker,
+  'fencing: a partition that comes back waits for the transaction of its running call': commitsLate,
+  'fencing: a call that retries until it succeeds ends after a session': retriesInItsCall,
+  'fencing: a round that the member survives refuses nothing': survivesARound,
+  'fencing: two consumers of one instance each fence their own records': twoConsumers,
+  'fencing: not before Kafka 2.5': unfenced(({ sim }) => (sim.cluster.maxVersions.TxnOffsetCommit = 2), ownProducer),
+  'fencing: not after disconnect()': unfenced(log, (pod, parts) =>
+    pod.consumer.disconnect().then(() => ownProducer(pod, parts)),
+  ),
+  'fencing: not for another group': unfenced(log, async (pod, { writer }) => writer(await pod.producer(), 'other')),
+  'fencing: not for another instance': unfenced(log, (_, parts) => ownProducer(parts.sim.service(), parts)),
+  'fencing: kafkajs retries a temporary error': otherError(errors.unknownTopicOrPartition),
+  'fencing: kafkajs reports any other error': otherError(errors.groupAuthorizationFailed),
+  'fencing: a consumer with other internals runs unfenced, and says so': otherInternals,
+} satisfies Scripts
