@@ -37,11 +37,11 @@ beforeAll(async () => {
   writeFileSync(join(project, 'package.json'), '{}')
   for (const [name, code] of Object.entries(variants))
     writeFileSync(join(project, `${name}.mts`), code.replaceAll('orders', name))
-  // These two are only compiled.
+  // These are only compiled.
   const exampleOf = (name: string) => readFileSync(join(root, 'examples', name), 'utf8')
   const withImports = exampleOf('pino.js').replace(/^const (.*) = require\((.*)\)$/gm, 'import $1 from $2')
   writeFileSync(join(project, 'pino.mts'), withImports)
-  writeFileSync(join(project, 'partition-cache.mts'), exampleOf('partition-cache.mts'))
+  for (const name of ['partition-cache.mts', 'transactions.mts']) writeFileSync(join(project, name), exampleOf(name))
   for (const args of [['--init'], []])
     await run(join(root, 'node_modules/.bin/tsc'), args, { cwd: project }).catch(({ stdout }) => {
       throw new Error(stdout)

@@ -32,7 +32,7 @@ test('no invoice is lost if a leader moves to a broker that leads another partit
   service.start()
   await service.works(1)
   for (const turn of [1, 2, 3, 4]) {
-    // The producers are idle meanwhile, so their next send() goes to the old leader.
+    // The producer is idle meanwhile, so its next send() goes to the old leader.
     await moveLeaders(service, turn, [0])
     await service.works(1)
   }

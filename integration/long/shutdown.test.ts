@@ -96,7 +96,7 @@ test.each([
   'consumer.mts',
   'partition-cache.mts',
   'join.js',
-  'transactions.js',
+  'transactions.mts',
   'pino.js',
   'metrics.js',
   'exit-on-stall.js',

@@ -6,6 +6,7 @@ import {
   type Invoicing,
   invoicePartitions,
   partitionOf,
+  recipeNames,
   startInvoicing,
 } from '../../test/support/invoicing'
 import type { Program } from '../../test/support/program'
@@ -85,8 +86,8 @@ test('a batch without invoices ends neither the consumer nor its process', async
   await service.expectOneInvoiceForEachOrder()
 })
 
-test('each order has one invoice while processes come and go', async () => {
-  service = await startInvoicing(sharedKafka, 'visited')
+test.each(recipeNames)('%s: each order has one invoice while processes come and go', async recipe => {
+  service = await startInvoicing(sharedKafka, `visited${recipeNames.indexOf(recipe)}`, { recipe })
   let old = service.start()
   await service.works(1)
   for (let deploy = 0; deploy < 2; deploy++) {
@@ -101,21 +102,35 @@ test('each order has one invoice while processes come and go', async () => {
   await service.expectOneInvoiceForEachOrder()
 })
 
-test('a process that is frozen in a transaction, beyond its session, doubles no invoice', async () => {
-  service = await startInvoicing(sharedKafka, 'frozen')
-  const frozen = service.start('freeze after send()')
-  service.start()
-  await service.works(2)
-  await service.strike(frozen)
+test.each(recipeNames)(
+  '%s: a process that is frozen in a transaction, beyond its session, doubles no invoice',
+  async recipe => {
+    service = await startInvoicing(sharedKafka, `frozen${recipeNames.indexOf(recipe)}`, { recipe })
+    const frozen = service.start('freeze after send()')
+    service.start()
+    await service.works(2)
+    await service.strike(frozen)
+    await service.works(1)
+    // A shutdown waits for the running handler, which tries to commit its transaction.
+    frozen.child.kill('SIGCONT')
+    await frozen.end('SIGTERM')
+    await service.expectOneInvoiceForEachOrder()
+  },
+)
+
+test('a process that is killed before its commit loses no invoice, and its restart frees the reader', async () => {
+  service = await startInvoicing(sharedKafka, 'restarted')
+  const killed = service.start('kill before commit()', 'same')
   await service.works(1)
-  // A shutdown waits for the running handler, which tries to commit its transaction.
-  frozen.child.kill('SIGCONT')
-  await frozen.end('SIGTERM')
+  await service.strike(killed)
+  await killed.exited
+  service.start(undefined, 'same')
+  await service.works(1)
   await service.expectOneInvoiceForEachOrder()
 })
 
-test('a process that is killed before its commit loses no invoice, and holds up no reader', async () => {
-  service = await startInvoicing(sharedKafka, 'killed')
+test('with a producer for each partition, a killed process holds up no reader even without a restart', async () => {
+  service = await startInvoicing(sharedKafka, 'killed', { recipe: 'a producer for each partition' })
   const killed = service.start('kill before commit()')
   service.start()
   await service.works(2)
@@ -124,8 +139,8 @@ test('a process that is killed before its commit loses no invoice, and holds up 
   await service.expectOneInvoiceForEachOrder()
 })
 
-test('a process that cannot tell whether it has committed doubles no invoice', async () => {
-  service = await startInvoicing(sharedKafka, 'unsure')
+test.each(recipeNames)('%s: a process that cannot tell whether it has committed doubles no invoice', async recipe => {
+  service = await startInvoicing(sharedKafka, `unsure${recipeNames.indexOf(recipe)}`, { recipe })
   const program = service.start('lost response to commit()')
   await service.works(1)
   await service.strike(program)
@@ -133,19 +148,22 @@ test('a process that cannot tell whether it has committed doubles no invoice', a
   await service.expectOneInvoiceForEachOrder()
 })
 
-test('offsets of a failed transaction that arrive during a later one double no invoice', async () => {
-  service = await startInvoicing(sharedKafka, 'late')
-  const program = service.start('late sendOffsets()')
-  await service.works(1)
-  await service.strike(program, [0])
-  await prints(program, /^Invoiced \w+-0, offsets 10 to 19/)
-  await service.order([0])
-  await prints(program, /The late request has arrived/)
-  expect(await program.end('SIGTERM')).toBe(0)
-  service.start()
-  await service.works(1)
-  await service.expectOneInvoiceForEachOrder()
-})
+test.each(recipeNames)(
+  '%s: offsets of a failed transaction that arrive during a later one double no invoice',
+  async recipe => {
+    service = await startInvoicing(sharedKafka, `late${recipeNames.indexOf(recipe)}`, { recipe })
+    const program = service.start('late sendOffsets()')
+    await service.works(1)
+    await service.strike(program, [0])
+    await prints(program, /^Invoiced \w+-0, offsets 10 to 19/)
+    await service.order([0])
+    await prints(program, /The late request has arrived/)
+    expect(await program.end('SIGTERM')).toBe(0)
+    service.start()
+    await service.works(1)
+    await service.expectOneInvoiceForEachOrder()
+  },
+)
 
 test('a send() that is retried with outdated metadata loses no invoice', async () => {
   service = await startInvoicing(sharedKafka, 'outdated')
@@ -193,7 +211,7 @@ test('a send() that is retried after the topic has gained partitions doubles no 
 
 test("a key's invoices go to its new partition, although a concurrent batch still has the old metadata", async () => {
   const changes: Change[] = [['autoCommit: false', 'autoCommit: false, partitionsConsumedConcurrently: 2']]
-  service = await startInvoicing(sharedKafka, 'concurrent', { changes })
+  service = await startInvoicing(sharedKafka, 'concurrent', { recipe: 'a producer for each partition', changes })
   const program = service.start('slow retry of send()')
   await service.works(1)
   const key = await growAndStrike(program)

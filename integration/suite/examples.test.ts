@@ -163,7 +163,7 @@ test.each([
   'metrics.js',
   'cache.js',
   'join.js',
-  'transactions.js',
+  'transactions.mts',
   'several-consumers.js',
   'orders/consumer.js',
 ])('%s: exits with status 1 after a crash without a restart', file =>

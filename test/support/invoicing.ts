@@ -1,7 +1,7 @@
-/** Runs examples/transactions.js as processes with topics of their own, and judges them by the committed invoices. */
+/** Runs a recipe for transactions as processes with topics of their own, and judges them by the committed invoices. */
 import { ok } from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { extname, join } from 'node:path'
 import { expect } from '@jest/globals'
 import { type Message, Partitioners, type PartitionMetadata } from 'kafkajs'
 import { cooperativeStickyAssignor } from '../../src'
@@ -17,6 +17,13 @@ import { until } from './wait'
 
 export const invoicePartitions = 3
 
+export const recipes = {
+  'one producer': 'examples/transactions.mts',
+  'a producer for each partition': 'test/support/producer-per-partition.js',
+}
+export type Recipe = keyof typeof recipes
+export const recipeNames = Object.keys(recipes) as Recipe[]
+
 /** The partition in which a stock kafkajs producer puts `key`, if the topic has `count` partitions. */
 export function partitionOf(key: string, count = invoicePartitions): number {
   const partitionMetadata = Array.from({ length: count }, (_, partitionId) => ({ partitionId }) as PartitionMetadata)
@@ -27,14 +34,14 @@ export function partitionOf(key: string, count = invoicePartitions): number {
 export type Change = [from: string, to: string]
 
 /** Writes a copy of the example whose topics and group begin with `name`, and returns the copy's path. */
-function copyExample(name: string, changes: Change[]): string {
-  let text = readFileSync(join(root, 'examples/transactions.js'), 'utf8')
+function copyExample(name: string, recipe: Recipe, changes: Change[]): string {
+  let text = readFileSync(join(root, recipes[recipe]), 'utf8')
   for (const [from, to] of changes) {
     ok(text.includes(from), `the example no longer has "${from}"`)
     text = text.replace(from, to)
   }
   const folder = join(root, 'build/programs')
-  const file = join(folder, `${name}.js`)
+  const file = join(folder, name + extname(recipes[recipe]))
   mkdirSync(folder, { recursive: true })
   writeFileSync(file, text.replace(/\b(orders|renewals|invoices|invoicing)\b/g, `${name}_$1`))
   return file
@@ -62,11 +69,16 @@ export type Invoicing = Awaited<ReturnType<typeof startInvoicing>>
 export async function startInvoicing(
   kafka: KafkaAddress,
   name: string,
-  { changes = [] as Change[], orderPartitions = 4, inputs = ['orders'] as ('orders' | 'renewals')[] } = {},
+  {
+    recipe = 'one producer' as Recipe,
+    changes = [] as Change[],
+    orderPartitions = 4,
+    inputs = ['orders'] as ('orders' | 'renewals')[],
+  } = {},
 ) {
   const topics = inputs.map(input => `${name}_${input}`)
   const [invoices, groupId] = [`${name}_invoices`, `${name}_invoicing`]
-  const file = copyExample(name, changes)
+  const file = copyExample(name, recipe, changes)
   const admin = adminOf(kafka)
   const client = clientOf(kafka, { retry: { retries: 10 } })
   const programs: Program[] = []
@@ -146,12 +158,12 @@ export async function startInvoicing(
     order,
     arm,
 
-    /** Starts a process, which `strike()` can hit with `fault`. */
-    start(fault?: Fault): Program {
+    /** Starts a process, which `strike()` can hit with `fault`. A restart has the `INSTANCE` of an earlier one. */
+    start(fault?: Fault, INSTANCE = `pod${programs.length}`): Program {
       const NODE_OPTIONS = `--require "${compile('test/support/transaction-faults.ts')}"`
       // kafkajs hardly retries where NODE_ENV is "test".
       const env = { BROKERS: kafka.brokers.join(','), NODE_ENV: 'production', NODE_OPTIONS, FAULT: fault ?? '' }
-      programs.push(startProgram(file, env))
+      programs.push(startProgram(file, { ...env, INSTANCE }))
       return programs.at(-1)!
     },
 

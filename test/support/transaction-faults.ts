@@ -1,5 +1,5 @@
 /**
- * Preloaded into examples/transactions.js. After a SIGUSR2, the fault that FAULT names hits the next transaction.
+ * Preloaded into a recipe for transactions. After a SIGUSR2, the fault that FAULT names hits the next transaction.
  * A SIGHUP prints the number of open sockets.
  * Sessions are short. Transactions time out later than a test's waits, so a test fails if nobody ends an open one.
  */

@@ -1,11 +1,7 @@
+// @ts-nocheck: the program is plain JavaScript, as its users have it.
 'use strict'
-// Writes one invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
-// docs/recipes.md explains the rules, and their limits. Run it with: BROKERS=host:port node examples/transactions.js
-//
-// A batch that always fails ends the process at each start. So skip invalid orders, lower MESSAGES_PER_SEND if a send()
-// can exceed max.message.bytes, and lower maxBytesPerPartition if a batch can outlast transactionTimeout.
-// A batch without any output needs no transaction, and shows as lag until the next one commits past it.
-// Log lines about CONCURRENT_TRANSACTIONS are harmless.
+// The service of examples/transactions.mts with a producer for each input partition, as docs/recipes.md advises for
+// brokers before Kafka 2.5 and for many workers.
 const { hostname } = require('node:os')
 const { Kafka, KafkaJSMetadataNotLoaded, KafkaJSNonRetriableError, Partitioners } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
