@@ -8,6 +8,7 @@ import { isSticky } from './planner'
 import { listsOf } from './planner/input/claims'
 import { partitionsByTopic } from './planner/partition-lists'
 import type { Strategy } from './planner/types'
+import type { RebalanceReport } from './report/rebalance-report'
 import type { ConsumerStatus, HandOverResult } from './report/status'
 import { invalidOption, milliseconds, validateAgainst } from './support/option-checks'
 
@@ -51,6 +52,18 @@ export interface Assignor {
    * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */
   handOver(options?: HandOverOptions): Promise<HandOverResult>
+  /**
+   * Starts a rebalance now, like the method of this name in Java's consumer. A call during a rebalance shares that one,
+   * and a balanced group moves nothing. If several consumers use this assignor, all that run take part.
+   *
+   * It resolves when the rebalance has ended, with this member's report of each round, as `onRebalance` gets them. A
+   * member that neither leads nor gives a partition up cannot see that another still waits for a handler, and resolves
+   * once the group has been stable for 2 s. Do not await it in a handler or a callback, for which the rebalance may wait.
+   *
+   * Rejects with a StickyAssignorError: of code STICKY_ERR_NOT_RUNNING if the consumer is not running or stops
+   * meanwhile, and of code STICKY_ERR_KAFKAJS_LOOP if kafkajs' own loop runs it.
+   */
+  enforceRebalance(): Promise<RebalanceReport[]>
 }
 
 /**
@@ -156,6 +169,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
       },
       {
         status: () => consumers.status(),
+        enforceRebalance: () => consumers.enforceRebalance(),
         async handOver(handOverOptions?: HandOverOptions) {
           const timeoutMs = handOverTimeoutOf(handOverOptions)
           return combine(await Promise.all(consumers.all.map(each => each.handOver(timeoutMs))))

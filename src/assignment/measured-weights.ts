@@ -83,7 +83,7 @@ function keptWeights(reports: readonly LoadReport[]): Weights {
 }
 
 /** A partition without a report, as with a new owner or one that lacks the option, is taken to be as its weight says. */
-function figuresOf(topics: PlanRequest['topics'], reports: readonly LoadReport[], last: Weights): Figure[] {
+export function figuresOf(topics: PlanRequest['topics'], reports: readonly LoadReport[], last: Weights): Figure[] {
   const reported = reports
     .flatMap(({ partitions, isOverloaded }) => partitions.map(each => (isOverloaded ? { ...each, grain: 0 } : each)))
     .filter(({ topic, id }) => id < partitionsOf(topics, topic))

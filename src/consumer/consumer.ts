@@ -13,6 +13,7 @@ import type { AssignorOptions } from '../options'
 import { mergeOptions } from '../options/validate'
 import { PlainAssigner } from '../plain/assigner'
 import type { Strategy } from '../planner/types'
+import type { RebalanceReport } from '../report/rebalance-report'
 import { Reporter } from '../report/reporter'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { guardedBy } from '../support/background'
@@ -104,6 +105,11 @@ export class Consumer {
 
   handOver(timeoutMs: number): Promise<HandOverResult> {
     return this.mode.handOver(timeoutMs)
+  }
+
+  /** Returns null unless the package's loop runs the consumer, and takes part in its group. */
+  enforceRebalance(): Promise<RebalanceReport[]> | null {
+    return this.mode instanceof PlainAssigner ? null : this.mode.enforceRebalance()
   }
 
   /** Called for each `run()` and restart. Returns null to let kafkajs run its own loop. */

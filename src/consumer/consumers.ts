@@ -1,4 +1,6 @@
+import type { RebalanceReport } from '../report/rebalance-report'
 import { type ConsumerStatus, notStarted } from '../report/status'
+import { StickyAssignorError } from '../support/errors'
 import type { Consumer } from './consumer'
 
 /** How many crashed consumers stay in memory for `status()`, in a service that neither stops nor replaces them. */
@@ -41,6 +43,16 @@ export class Consumers {
       if (isInUse && (!worst || compare(status, worst) >= 0)) worst = status
     }
     return worst ?? this.newest?.status() ?? unused
+  }
+
+  async enforceRebalance(): Promise<RebalanceReport[]> {
+    const rebalances = this.all.flatMap(consumer => consumer.enforceRebalance() ?? [])
+    if (rebalances.length > 0) return (await Promise.all(rebalances)).flat()
+    const [code, why] =
+      this.status().loop === 'kafkajs'
+        ? (['STICKY_ERR_KAFKAJS_LOOP', "kafkajs' own loop runs the consumer; see docs/api.md#which-loop-runs"] as const)
+        : (['STICKY_ERR_NOT_RUNNING', 'the consumer is not running; call it after consumer.run()'] as const)
+    throw new StickyAssignorError(code, 'enforceRebalance', `enforceRebalance: ${why}`)
   }
 }
 

@@ -9,10 +9,12 @@ import { metadataMaxAgeOf, settingsOf } from '../kafkajs/settings'
 import type { AssignorOptions } from '../options'
 import { memberOptions } from '../options/defaults'
 import { namesOf, partitionsByTopic } from '../planner/partition-lists'
+import type { RebalanceReport } from '../report/rebalance-report'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { StickyAssignorError } from '../support/errors'
 import { CallbackCrashes } from './callback-crashes'
 import { ClusterCalls } from './cluster-calls'
+import { enforceRebalance } from './group/enforced-rebalance'
 import { createGroup, type Group } from './group/group'
 import { Health } from './health/health'
 import { Run } from './run/run'
@@ -85,6 +87,12 @@ export class OwnLoop {
     return this.supervisor.handOver(timeoutMs) ?? { outcome: 'complete', handedOver: none, remaining: none }
   }
 
+  /** Returns null if the consumer does not take part in its group. */
+  enforceRebalance(): Promise<RebalanceReport[]> | null {
+    const membership = this.supervisor.live?.membership
+    return membership?.isActive ? enforceRebalance(membership, this.group) : null
+  }
+
   /**
    * Runs the consumer in place of kafkajs' `runner`. If that is not possible, returns the reason.
    *
@@ -110,8 +118,9 @@ export class OwnLoop {
       started: () => this.health.started(),
       crashed: error => this.supervisor.crashed(runner, error),
     })
-    const { hangs, obstacles, commits } = run.loop
-    this.health.watch({ membership: run.membership, records: run.records, hangs, obstacles, commits: commits.queue })
+    const { membership, records } = run
+    const { hangs, obstacles, commits, lags } = run.loop
+    this.health.watch({ membership, records, hangs, obstacles, commits: commits.queue, lags })
     return run
   }
 }

@@ -26,6 +26,29 @@ test('a gauge shows refused credentials, until the consumer is stopped', async (
   expect(values).toEqual([0, 1, 0])
 })
 
+test('the series of a partition end when it leaves, when its lag is unknown, and at a stop', async () => {
+  const registry = new client.Registry()
+  const running = { state: 'consuming', stalledMs: 0 }
+  let status: object | null = { lag: { t: { 0: 7, 1: 0, 2: 4 } }, paused: { t: [2] }, fallingBehind: { t: [0] } }
+  const labels = { group_id: 'g', client_id: 'c' }
+  prometheusMetrics({ client, registry }).started!({}, labels, () => status && { ...running, ...status })
+  const series = async () =>
+    (await registry.metrics())
+      .replaceAll('group_id="g",client_id="c"', '')
+      .match(/(?<=^kafka_consumer_)(lag|partition_|falling).*/gm)
+  expect(await series()).toEqual([
+    'lag_records{,topic="t",partition="0"} 7',
+    'lag_records{,topic="t",partition="1"} 0',
+    'lag_records{,topic="t",partition="2"} 4',
+    'partition_paused{,topic="t",partition="2"} 1',
+    'falling_behind_partitions{} 1',
+  ])
+  status = { lag: { t: { 0: null, 1: 3 } } }
+  expect(await series()).toEqual(['lag_records{,topic="t",partition="1"} 3', 'falling_behind_partitions{} 0'])
+  status = null
+  expect(await series()).toEqual(['falling_behind_partitions{} 0'])
+})
+
 test('with weights, the log line and a gauge give the heaviest load against the mean, while the member leads', async () => {
   const registry = new client.Registry()
   const metrics = prometheusMetrics({ client, registry })

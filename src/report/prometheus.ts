@@ -11,6 +11,7 @@ interface Counter {
 
 interface Gauge extends Counter {
   set(labels: Labels, value: number): void
+  reset(): void
 }
 
 interface Histogram {
@@ -97,17 +98,41 @@ const keyOf = ({ group_id, client_id }: ConsumerLabels) => JSON.stringify([group
 const fromStatus = (figureOf: (status: Status) => number) => ({
   aggregator: 'max',
   collect(this: Gauge) {
-    const consumers = consumersByGauge.get(this) ?? new Map<object, StartedConsumer>()
     const highest = new Map<string, number>()
-    for (const [consumer, { labels, status }] of consumers) {
-      const present = status()
-      if (!present) consumers.delete(consumer)
-      const value = Math.max(present ? figureOf(present) : 0, highest.get(keyOf(labels)) ?? 0)
+    for (const [labels, status] of statusesOf(this)) {
+      const value = Math.max(status ? figureOf(status) : 0, highest.get(keyOf(labels)) ?? 0)
       highest.set(keyOf(labels), value)
       this.set(labels, value)
     }
   },
 })
+
+/** The same for a gauge with a series for each partition. A series ends when its partition has no figure. */
+const byPartition = (figuresOf: (status: Status) => NonNullable<Status['lag']>) => ({
+  aggregator: 'max',
+  collect(this: Gauge) {
+    this.reset()
+    for (const [{ group_id, client_id }, status] of statusesOf(this))
+      for (const [topic, figures] of Object.entries(status ? figuresOf(status) : {}))
+        for (const [partition, value] of Object.entries(figures))
+          if (value !== null) this.set({ group_id, client_id, topic, partition }, value)
+  },
+})
+
+const onesFor = (partitions: PartitionsByTopic) =>
+  Object.fromEntries(
+    Object.entries(partitions).map(([topic, ids]) => [topic, Object.fromEntries(ids.map(id => [id, 1]))]),
+  )
+
+/** Reads the status of the gauge's consumers. That of a stopped consumer is null once, and then it is dropped. */
+function* statusesOf(gauge: Gauge): Iterable<[ConsumerLabels, Status | null]> {
+  const consumers = consumersByGauge.get(gauge) ?? new Map<object, StartedConsumer>()
+  for (const [consumer, { labels, status }] of consumers) {
+    const present = status()
+    if (!present) consumers.delete(consumer)
+    yield [labels, present]
+  }
+}
 
 /**
  * Adds a consumer to those that the gauge reads. A new consumer takes the place of those with the same labels that are
@@ -155,6 +180,27 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       "The share of about the last minute in which the consumer's workers were busy",
       [],
       fromStatus(({ busyShare = 0 }) => busyShare),
+    ),
+    lag: metric(
+      client.Gauge,
+      'kafka_consumer_lag_records',
+      "The offsets from the consumer's position to the end of what it may read",
+      ['topic', 'partition'],
+      byPartition(({ lag = {} }) => lag),
+    ),
+    paused: metric(
+      client.Gauge,
+      'kafka_consumer_partition_paused',
+      '1 for each partition that the application has paused',
+      ['topic', 'partition'],
+      byPartition(({ paused = {} }) => onesFor(paused)),
+    ),
+    fallingBehind: metric(
+      client.Gauge,
+      'kafka_consumer_falling_behind_partitions',
+      "The number of partitions in which the consumer's lag has grown for five minutes",
+      [],
+      fromStatus(({ fallingBehind = {} }) => sizeOf(fallingBehind)),
     ),
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
     loadRatio: metric(
@@ -221,7 +267,8 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
 
   return {
     started(consumer, labels, status) {
-      for (const gauge of [metrics.stall, metrics.credentialsRefused, metrics.busyShare])
+      const { stall, credentialsRefused, busyShare, lag, paused, fallingBehind } = metrics
+      for (const gauge of [stall, credentialsRefused, busyShare, lag, paused, fallingBehind])
         watchStatus(gauge, consumer, { labels, status })
     },
     rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves, plan }) {

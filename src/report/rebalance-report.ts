@@ -199,7 +199,15 @@ export interface RebalanceMetrics {
   started?(
     consumer: object,
     labels: ConsumerLabels,
-    status: () => { state: string; stalledMs: number; credentialsRefused?: boolean; busyShare?: number } | null,
+    status: () => {
+      state: string
+      stalledMs: number
+      credentialsRefused?: boolean
+      busyShare?: number
+      paused?: PartitionsByTopic
+      lag?: Record<string, Record<number, number | null>>
+      fallingBehind?: PartitionsByTopic
+    } | null,
   ): void
   rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void
   /** Called when the consumer has no partitions any more, because it lost its membership, left the group or stopped. */

@@ -28,6 +28,18 @@ export interface ConsumerStatus {
   readonly partitions: number
   /** The ids of those partitions by topic, in ascending order. */
   readonly assigned: PartitionsByTopic
+  /** Those that the application has paused. With a plain assigner there are none. */
+  readonly paused: PartitionsByTopic
+  /**
+   * By topic and partition id, the offsets from the consumer's position to the end of what it may read. Commits do not
+   * matter. That end is at most a minute old, or else the lag is null. With a plain assigner there are no entries.
+   */
+  readonly lag: Record<string, Record<number, number | null>>
+  /**
+   * If the consumer's lag has grown for five minutes, the partitions in which it has. Only those count that have finished
+   * records in each of these minutes. With a plain assigner there are none.
+   */
+  readonly fallingBehind: PartitionsByTopic
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
   readonly lastHandledAt: Date | null
   /**
@@ -97,6 +109,9 @@ export const notStarted: ConsumerStatus = {
   handOver: null,
   partitions: 0,
   assigned: Object.freeze(partitionsByTopic([])),
+  paused: Object.freeze(partitionsByTopic([])),
+  lag: Object.freeze(Object.create(null)),
+  fallingBehind: Object.freeze(partitionsByTopic([])),
   lastHandledAt: null,
   stalledMs: 0,
   credentialsRefused: false,

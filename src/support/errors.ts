@@ -10,6 +10,10 @@ export type ErrorCode =
   | 'STICKY_ERR_UNSUPPORTED_KAFKAJS'
   /** Another process has joined the group with this consumer's `groupInstanceId`. */
   | 'STICKY_ERR_FENCED_INSTANCE_ID'
+  /** `enforceRebalance()` has found no consumer in its group, or the consumer has stopped before the rebalance ended. */
+  | 'STICKY_ERR_NOT_RUNNING'
+  /** `enforceRebalance()` was called for a consumer that runs kafkajs' own loop. */
+  | 'STICKY_ERR_KAFKAJS_LOOP'
 
 const brand = Symbol.for('kafkajs-sticky-assignor.error')
 

@@ -46,7 +46,7 @@ tests:
             exp_annotations: { summary: "A consumer of one-stalls cannot join its group, read a partition or commit" }
           - exp_labels: { severity: critical, group_id: restarts }
             exp_annotations: { summary: "A consumer of restarts cannot join its group, read a partition or commit" }
-  # Neither a group that is busy all over, nor a short burst, nor a quiet group with a skew raises the alert.
+  # Neither a group that is busy all over, nor a short burst, nor a quiet group with a skew, nor a spare pod raises the alert.
   - interval: 1m
     input_series:
       - { series: 'kafka_consumer_busy_ratio{group_id="skewed",client_id="a"}', values: "0.95x20" }
@@ -57,12 +57,47 @@ tests:
       - { series: 'kafka_consumer_busy_ratio{group_id="burst",client_id="b"}', values: "0.3x20" }
       - { series: 'kafka_consumer_busy_ratio{group_id="quiet",client_id="a"}', values: "0.5x20" }
       - { series: 'kafka_consumer_busy_ratio{group_id="quiet",client_id="b"}', values: "0.01x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="spare",client_id="a"}', values: "0.9x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="spare",client_id="b"}', values: "0.9x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="spare",client_id="c"}', values: "0.9x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="spare",client_id="never-had-any"}', values: "0x20" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="spare",client_id="has-none-left"}', values: "0x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="skewed",client_id="a",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="skewed",client_id="b",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="full",client_id="a",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="full",client_id="b",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="burst",client_id="a",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="burst",client_id="b",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="quiet",client_id="a",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="quiet",client_id="b",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="spare",client_id="a",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="spare",client_id="b",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="spare",client_id="c",topic="t"}', values: "2x20" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="skewed",client_id="a",topic="u"}', values: "1x20" }
+      - {
+          series: 'kafka_consumer_assigned_partitions{group_id="spare",client_id="has-none-left",topic="t"}',
+          values: "0x20",
+        }
     alert_rule_test:
       - alertname: ConsumerBusierThanGroup
         eval_time: 20m
         exp_alerts:
           - exp_labels: { severity: warning, group_id: skewed, client_id: a }
             exp_annotations: { summary: A consumer of skewed is much busier than the others }
+  # A lag that a rebalance has ended raises no alert, and neither does one that is merely high.
+  - interval: 1m
+    input_series:
+      - { series: 'kafka_consumer_falling_behind_partitions{group_id="behind",client_id="a"}', values: "0x10 2x10" }
+      - { series: 'kafka_consumer_falling_behind_partitions{group_id="behind",client_id="b"}', values: "0x20" }
+      - { series: 'kafka_consumer_falling_behind_partitions{group_id="mended",client_id="a"}', values: "0x15 2 2 0x3" }
+      - { series: 'kafka_consumer_falling_behind_partitions{group_id="delayed",client_id="a"}', values: "0x20" }
+      - { series: 'kafka_consumer_lag_records{group_id="delayed",client_id="a"}', values: "50000x20" }
+    alert_rule_test:
+      - alertname: ConsumerFallsBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group_id: behind, client_id: a }
+            exp_annotations: { summary: The lag of a consumer of behind keeps growing }
   # Credentials that are refused for a few minutes, as in a rotation, raise no alert.
   - interval: 1m
     input_series:

@@ -9,6 +9,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: A consumer of {{ $labels.group_id }} cannot join its group, read a partition or commit
+      - alert: ConsumerFallsBehind
+        # The gauge rises after five minutes of growing lag. The further wait lets measured weights end that first.
+        expr: kafka_consumer_falling_behind_partitions > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The lag of a consumer of {{ $labels.group_id }} keeps growing
       - alert: ConsumerCredentialsRefused
         # The consumer may still read on its open connections, but ends when a broker restarts.
         expr: max by (group_id) (kafka_consumer_credentials_refused) > 0
@@ -17,10 +24,13 @@ groups:
         annotations:
           summary: The credentials of a consumer of {{ $labels.group_id }} no longer open a connection
       - alert: ConsumerBusierThanGroup
-        # It has busy partitions or is slow. If all consumers are busy, the alert on lag fires instead.
+        # It has busy partitions or is slow. If all consumers are busy, ConsumerFallsBehind fires instead.
+        # The mean leaves out the consumers without partitions, which would make all others look busy.
         expr: |
           kafka_consumer_busy_ratio > 0.8
-            and kafka_consumer_busy_ratio > on (group_id) group_left 1.3 * avg by (group_id) (kafka_consumer_busy_ratio)
+            and kafka_consumer_busy_ratio > on (group_id) group_left 1.3 * avg by (group_id) (
+              kafka_consumer_busy_ratio and ignoring (topic) kafka_consumer_assigned_partitions > 0
+            )
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -1,5 +1,5 @@
-import type { PartitionLoad } from '../../protocol'
 import type { Round } from '../../report/reporter'
+import type { MemberLoad } from '../load/load-reports'
 import type { Partition } from './partitions'
 
 /** What the member needs from the code that consumes its partitions, which is in `src/loop/records/`. */
@@ -29,8 +29,7 @@ export interface PartitionConsumer {
   isStuck(): boolean
   /** Whether the handler has thrown twice in a row for some partition, and has not succeeded with it since. */
   keepsFailing(): boolean
-  /** The partitions whose load is known, and how many of them can be handled at once. */
-  loads(): { partitions: PartitionLoad[]; concurrency: number }
+  loads(): MemberLoad
 }
 
 /** Receives the events of a member. `src/loop/run/run.ts` turns them into kafkajs' events, such as GROUP_JOIN. */

@@ -30,12 +30,14 @@ function start(obstacleOf: () => Obstacle | null) {
     handledAt: 0,
     turns: new Map(),
     turnsMs: 0,
+    eventsDueAt: Number.POSITIVE_INFINITY,
     partitions: new Map(),
-    service: { concurrency: 1 } as never,
+    service: { concurrency: 1, isPaused: () => false } as never,
   }
-  health.watch({ membership, records, hangs: progress, obstacles: progress, commits })
+  const lags = { update() {}, growing: [] }
+  health.watch({ membership, records, hangs: progress, obstacles: progress, commits, lags })
   health.started()
-  return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }
+  return { health, reporter, membership, partitions, messages: () => lines.map(({ message }) => message) }
 }
 
 test('a stalled partition is logged after the session timeout, once per reason, and the consumer stays healthy', () => {
@@ -63,9 +65,9 @@ test('a stalled partition is logged even if it is revoked, because its next owne
 
 test('the reasons of old stalls, which can name brokers that are gone, do not pile up', () => {
   let broker = 0
-  const { health } = start(() => ({ reason: `it cannot be fetched from broker ${broker}`, progress: 1 }))
+  const { reporter } = start(() => ({ reason: `it cannot be fetched from broker ${broker}`, progress: 1 }))
   for (; broker < 3; broker++) jest.advanceTimersByTime(3_600_000)
-  expect(Reflect.get(health, 'warnedAt').size).toBe(1)
+  expect(Reflect.get(reporter, 'warnedAt').size).toBe(1)
 })
 
 test('a partition that makes progress is not logged', () => {

@@ -1,16 +1,17 @@
 import { listOf } from '../../cluster/by-topic'
 import { partitionsByTopic } from '../../planner/partition-lists'
+import { warnEveryMs } from '../../report/reporter'
 import { type ConsumerStatus, describeHang, describeState, needsAttention, notStarted } from '../../report/status'
 import { describeError } from '../../support/errors'
 import { dateOf, now, timers } from '../../support/timing'
 import type { Group } from '../group/group'
 import type { Membership } from '../group/membership'
+import type { Partition } from '../group/partitions'
 import { BusyShare } from '../load/busy-share'
+import { ListenerWait } from './listener-wait'
 import { describeStall, minStallMs, type Stall, Stalls, seconds, type Watched } from './stalls'
 
 export const checkEveryMs = 1000
-/** The minimum time between two warnings with the same reason. */
-const warnEveryMs = 600_000
 
 /** Computes `status()` for this package's loop. Checks every second for stalls, and logs their reasons. */
 export class Health {
@@ -23,8 +24,7 @@ export class Health {
   private stalls: Stalls
   private busy = new BusyShare()
   private timer: NodeJS.Timeout | undefined
-  /** When each reason for a stall was last logged. */
-  private readonly warnedAt = new Map<string, number>()
+  private listenerWait = new ListenerWait()
 
   /** @param shouldRun whether the application has called `run()`, and has not stopped the consumer since */
   constructor(
@@ -46,6 +46,7 @@ export class Health {
     timers.clearTimeout(this.timer)
     this.run = run
     this.busy = new BusyShare()
+    this.listenerWait = new ListenerWait()
     this.stalls.outOfGroup({ reason: 'it has not finished starting' })
   }
 
@@ -63,7 +64,7 @@ export class Health {
 
   status(): Omit<ConsumerStatus, 'credentialsRefused'> {
     if (!this.run) return { ...notStarted, loop: 'package' }
-    const { membership, records } = this.run
+    const { membership, records, lags } = this.run
     const [longest] = this.shouldRun() ? this.stalls.longestFirst : []
     const stalledMs = longest && longest.ms >= minStallMs ? longest.ms : 0
     // With a short session, the log warns of a stall before `stalledMs` shows it. `reason` explains both.
@@ -78,6 +79,9 @@ export class Health {
       handOver: membership.handOver,
       partitions: assigned.length,
       assigned: partitionsByTopic(listOf(assigned)),
+      paused: partitionsByTopic(listOf(assigned.filter(each => records.service.isPaused(each)))),
+      lag: lagsOf(assigned, records),
+      fallingBehind: partitionsByTopic(listOf(lags.growing.map(({ partition }) => partition))),
       lastHandledAt: dateOf(records.handledAt),
       stalledMs,
       busyShare: membership.isAlive ? Math.round(100 * this.busy.value) / 100 : 0,
@@ -119,15 +123,17 @@ export class Health {
     run.membership.eventLoopWasBlocked(blockedMs)
     if (!this.shouldRun()) return
     this.busy.update(run.records)
+    run.lags.update()
+    this.listenerWait.update(run.records, reporter)
     this.stalls.update(run)
     if (blockedMs > sessionTimeout) {
       const message = `Nothing in this process ran for ${seconds(blockedMs)}, longer than the session timeout: its event loop was blocked, or it was paused`
-      if (this.mayWarn('blocked')) reporter.warn('stall', { blockedMs }, message)
+      if (reporter.mayWarn('blocked')) reporter.warn('stall', { blockedMs }, message)
       return
     }
     for (const stall of this.stalls.longestFirst) {
       const { partition, ms, reason } = stall
-      if (ms > sessionTimeout && this.mayWarn(reason))
+      if (ms > sessionTimeout && reporter.mayWarn(reason))
         reporter.warn(
           'stall',
           { ...(partition && { topic: partition.topic, partition: partition.id }), stalledMs: ms },
@@ -135,13 +141,12 @@ export class Health {
         )
     }
   }
+}
 
-  private mayWarn(reason: string): boolean {
-    if (now() - (this.warnedAt.get(reason) ?? -warnEveryMs) < warnEveryMs) return false
-    for (const [other, at] of this.warnedAt) if (now() - at >= warnEveryMs) this.warnedAt.delete(other)
-    this.warnedAt.set(reason, now())
-    return true
-  }
+function lagsOf(assigned: readonly Partition[], { partitions }: Watched['records']): ConsumerStatus['lag'] {
+  const lags: ConsumerStatus['lag'] = Object.create(null)
+  for (const { topic, id, name } of assigned) (lags[topic] ??= {})[id] = partitions.get(name)?.lag.records ?? null
+  return lags
 }
 
 /**

@@ -7,6 +7,7 @@ import type { Partition, Partitions } from '../group/partitions'
 import type { CommitQueue, CommitRejection } from '../records/commits/commit-queue'
 import type { Hangs } from '../records/handling/hangs'
 import type { Obstacle, Obstacles } from '../records/handling/obstacles'
+import type { Lags } from '../records/lags'
 import type { RunState } from '../records/state'
 import { FailingHandler } from './failing-handler'
 import { FailingPartition } from './failing-partition'
@@ -19,7 +20,8 @@ const wholeConsumer = 'the consumer has been stalled'
 /** The parts of one `consumer.run()` that are checked for stalls. */
 export interface Watched {
   readonly membership: Membership
-  readonly records: Pick<RunState, 'handledAt' | 'turns' | 'turnsMs' | 'partitions' | 'service'>
+  readonly records: Pick<RunState, 'handledAt' | 'turns' | 'turnsMs' | 'partitions' | 'service' | 'eventsDueAt'>
+  readonly lags: Pick<Lags, 'update' | 'growing'>
   readonly commits: Pick<CommitQueue, 'oldestFailure' | 'lastRejection'>
   readonly obstacles: Pick<Obstacles, 'obstacleOf' | 'retryOf' | 'failureOf' | 'lastWorkAt'>
   readonly hangs: Pick<Hangs, 'longestSilence'>

@@ -1,7 +1,14 @@
 import { now } from '../../support/timing'
-import type { RunState } from '../records/state'
 
 const smoothingMs = 60_000
+
+/** What the consume loop knows of its workers. */
+interface Workers {
+  readonly turns: ReadonlyMap<string, { readonly startedAt: number }>
+  readonly turnsMs: number
+  readonly partitions: { readonly size: number }
+  readonly service: { readonly concurrency: number }
+}
 
 /** The share of the time in which a member's workers have been busy lately. Workers beyond one a partition do not count. */
 export class BusyShare {
@@ -9,12 +16,7 @@ export class BusyShare {
   private at = now()
   private busyMs = 0
 
-  update({
-    turns,
-    turnsMs,
-    partitions,
-    service,
-  }: Pick<RunState, 'turns' | 'turnsMs' | 'partitions' | 'service'>): void {
+  update({ turns, turnsMs, partitions, service }: Workers): void {
     const time = now()
     if (time === this.at) return
     let busyMs = turnsMs

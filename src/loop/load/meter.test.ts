@@ -38,3 +38,11 @@ test('a log that starts anew is no negative load', () => {
 test.each([0, -5])('a handler that moves on by %d offsets for hours has no share', handled => {
   expect(measure(10_000, { handled }, measure(300, {})).read(true)).toBeNull()
 })
+
+test('one call that hangs hardly counts, but slow calls that recur do', () => {
+  const meter = measure(300, {})
+  meter.handled(1, 120_000)
+  expect(meter.read(true)!.share).toBeLessThan(0.25)
+  meter.handled(1, 120_000)
+  expect(meter.read(true)!.share).toBeGreaterThan(0.6)
+})

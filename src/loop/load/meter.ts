@@ -6,6 +6,10 @@ export const measuringMs = 300_000
 /** They are reported a little sooner, so that all members have theirs by the time that one starts a round. */
 const reportAfterMs = 0.9 * measuringMs
 
+/** A lone slow turn counts for so many times the usual time of its records at most, or `minSlowMs` if that is more. */
+const maxSlowdown = 5
+const minSlowMs = 5000
+
 const decayOver = (ms: number) => Math.exp(-ms / measuringMs)
 
 /**
@@ -20,8 +24,9 @@ export class Meter {
   private handledAt = 0
   private offsets = 0
   private handlerMs = 0
+  private slowAt = Number.NEGATIVE_INFINITY
 
-  /** Called with the end of the log in each Fetch response. */
+  /** Called with the end of the log whenever a broker tells it. */
   logSeen(end: bigint): void {
     const time = now()
     if (this.end < 0n || end < this.end) this.end = end
@@ -35,10 +40,20 @@ export class Meter {
 
   /** It counts offsets, because the log's end also grows by markers, and by records that no handler gets. */
   handled(offsets: number, ms: number): void {
+    const countedMs = this.countedMs(offsets, ms)
     const decay = decayOver(now() - this.handledAt)
     this.offsets = this.offsets * decay + Math.max(0, offsets)
-    this.handlerMs = this.handlerMs * decay + ms
+    this.handlerMs = this.handlerMs * decay + countedMs
     this.handledAt = now()
+  }
+
+  /** One call that has hung says nothing about the next. If slow calls recur, they are the partition's load. */
+  private countedMs(offsets: number, ms: number): number {
+    const limitMs = Math.max(minSlowMs, (maxSlowdown * Math.max(1, offsets) * this.handlerMs) / this.offsets)
+    if (this.offsets < 1 || ms <= limitMs) return ms
+    const recurs = now() - ms - this.slowAt < measuringMs
+    this.slowAt = now()
+    return recurs ? ms : limitMs
   }
 
   /**

@@ -9,6 +9,7 @@ import { Fetcher } from './fetching/fetcher'
 import { Hangs } from './handling/hangs'
 import { Obstacles } from './handling/obstacles'
 import { Workers } from './handling/workers'
+import { Lags } from './lags'
 import { makeLastCommits } from './last-commits'
 import { PartitionState } from './partition-state'
 import { OffsetLookups } from './positions/offset-lookups'
@@ -42,6 +43,7 @@ export class ConsumeLoop implements PartitionConsumer {
   readonly rewinds: Rewinds
   readonly hangs: Hangs
   readonly obstacles: Obstacles
+  readonly lags: Lags
   readonly run: RunState
   /** After `stop()`, resolves when the fetch connections are closed. Leaving the group need not wait for that. */
   fetcherStopped: Promise<void> | undefined
@@ -65,6 +67,7 @@ export class ConsumeLoop implements PartitionConsumer {
     const ownTransactions = new OwnTransactions(group.givenUp)
     this.lookups = new OffsetLookups(this.run, this.retries, this.starts, this.rewinds, validation, ownTransactions)
     this.fetcher = new Fetcher(this.run, this.retries)
+    this.lags = new Lags(this.run)
     this.hangs = new Hangs(this.run, group.assignedCalls)
     this.obstacles = new Obstacles(this.run, this.retries, this.commits.limits)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries, this.rewinds)
@@ -157,6 +160,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.commits.drop(state)
       this.retries.endStreak(state)
       this.workers.drop(state)
+      this.lags.partitionLeft()
     }
     this.run.wake()
   }
@@ -176,12 +180,7 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   loads(): ReturnType<PartitionConsumer['loads']> {
-    const { partitions, service } = this.run
-    const measured = [...partitions.values()].flatMap(({ topic, partition, buffer, meter }) => {
-      const load = meter.read(!buffer.isEmpty && !service.isPaused(partition))
-      return load ? { topic, id: partition.id, ...load } : []
-    })
-    return { partitions: measured, concurrency: service.concurrency }
+    return this.lags.load
   }
 
   keepsFailing(): boolean {

@@ -1,6 +1,7 @@
 import { Backoff } from '../../cluster/failures'
 import { now } from '../../support/timing'
 import type { Partition } from '../group/partitions'
+import { Lag } from '../load/lag'
 import { Meter } from '../load/meter'
 import { CommittedOffset } from './commits/committed-offset'
 import type { BufferedRecords } from './fetching/fetch-buffer'
@@ -26,6 +27,11 @@ export class PartitionState {
   readonly committed = new CommittedOffset()
   readonly log = new KnownLog()
   readonly meter = new Meter()
+  readonly lag: Lag
+  /** When `Lags` last asked for the end of the log, by `now()`. */
+  endAskedAt = 0
+  /** The fetch session that has last asked for the partition. */
+  fetchSession: { confirmedAt(state: PartitionState): number } | null = null
   /** For its lookups and Fetch requests. The delay ends when a Fetch succeeds, or there is a new leader or position. */
   readonly backoff = new Backoff()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
@@ -73,6 +79,7 @@ export class PartitionState {
     this.topic = partition.topic
     this.name = partition.name
     this.cursor = new Cursor(partition, service)
+    this.lag = new Lag(this.cursor)
   }
 
   turnBegan(): void {

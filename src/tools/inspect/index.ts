@@ -159,6 +159,7 @@ async function measure(
     lags: group.lags,
     unnoticed: namesOf(shown.verdict?.unnoticed ?? {}),
     isMeasured: shown.isMeasured,
+    wereTooBusy: shown.tooBusy,
   }
   return loadOf({ topics: group.specs, members: readersOf(group) }, sample, situation)
 }

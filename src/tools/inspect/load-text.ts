@@ -1,4 +1,5 @@
 import { cooperativeName } from '../../protocol'
+import { needsMoreThanAWorker } from '../../report/falling-behind'
 import { list } from '../../report/log-lines'
 import { counted, rounded } from '../../report/wording'
 import { maxOf } from '../../support/lists'
@@ -7,11 +8,11 @@ import type { Load } from './load'
 import type { GroupReport } from './report'
 
 const concurrency =
-  'First try a higher partitionsConsumedConcurrently in run(). That may be enough if your handlers mostly wait, as for a database.'
+  'First try a higher partitionsConsumedConcurrently in run(), up to one for each partition. That may be enough if your handlers mostly wait, as for a database.'
 const measuring = (unmeasured: readonly string[]) =>
   unmeasured.length > 0
     ? `Only some members measure their load. Give weights: 'measured' to ${list(unmeasured)} too, and set no weights by hand.`
-    : 'The group measures its weights by handler time, which says more than these rates, so set none by hand.'
+    : 'The group measures its weights by handler time, which says more than these rates, so set none by hand. A member that falls behind for five minutes starts a rebalance, and assignor.enforceRebalance() starts one now.'
 
 export function loadLines(load: Load, group: GroupReport): string[] {
   const { seconds, members } = load
@@ -37,6 +38,7 @@ function adviceLines(load: Load, { protocol, isMeasured, unmeasured }: GroupRepo
     return [
       `No advice yet: a topic has new partitions (${list(load.added)}). Try again when the group and the producers have noticed them.`,
     ]
+  if (finding === 'too-busy') return [`${needsMoreThanAWorker(load.tooBusy)}.`]
   if (finding === 'too-few')
     return [
       `The sample of ${counted(load.records, 'record')} is too small or too unsteady to tell. Raise --seconds, or try at a busier time.`,
@@ -47,6 +49,11 @@ function adviceLines(load: Load, { protocol, isMeasured, unmeasured }: GroupRepo
       ...load.slow.map(
         ({ memberId, lag }) =>
           `${memberId} is ${counted(lag, 'record')} behind at an ordinary rate. Unless it is catching up or commits rarely, its records or the pod are slow.`,
+      ),
+      ...load.slow.flatMap(({ only }) =>
+        only
+          ? `Nearly all of that is in ${only}. If it has a worker to itself, neither more workers nor an assignment helps: spread its keys.`
+          : [],
       ),
       concurrency,
       isMeasured

@@ -180,6 +180,7 @@ test('a pod that is behind at an ordinary rate is called slow, with the remedies
   const text = await watch()
   expect(text).toMatch(/\nb is 50000 records behind.* its records or the pod are slow/)
   expect(text).toMatch(/partitionsConsumedConcurrently.*\n.*cooperativeStickyAssignor\({ weights: 'measured' }\)/)
+  expect(text).toMatch(/\nNearly all of that is in t-2\. If it has a worker to itself, .*spread its keys/)
   expect(text).not.toContain('gain little')
 })
 
@@ -199,6 +200,7 @@ const measuring = { says: { load: { weights: null, isOverloaded: false, partitio
 test.each([
   [skewed, []],
   [even(4, 100), []],
+  [even(4, 1), []],
   [even(4, 100), [0, 0, 50_000, 0]],
 ])('a group that measures gets no advice to set weights, with traffic %j and lags %j', async (records, lags) => {
   growing(records, undefined, undefined, { each: measuring, lags })
@@ -206,6 +208,25 @@ test.each([
   expect(text).toMatch(/\nThe group measures its weights.*\n$/)
   expect(text).not.toMatch(/weights: |Weights would/)
   expect(text.includes('the pod are slow')).toBe(lags.length > 0)
+})
+
+const reporting = (...shares: number[]) => ({
+  says: {
+    load: { ...measuring.says.load, partitions: shares.map((share, id) => ({ topic: 't', id, share, grain: 0 })) },
+  },
+})
+
+test('measured loads are given in shares of a worker, and a partition without a report is estimated', async () => {
+  growing(even(4, 100), undefined, undefined, { each: measuring, onlyA: reporting(0.4, 0.2) })
+  expect((await watch()).match(/(?<=^ {2}Load +)\d.*worker/gm)).toEqual(['60% of a worker', '60% of a worker'])
+})
+
+test.each([
+  [50_000, /\n\nt-0 needs more than one worker, so no assignment helps: spread its keys[^\n]*\n$/],
+  [5, /\n\nThe group measures its weights[^\n]*\n$/],
+])('a partition that has filled its worker is the advice only while it is behind: lag %d', async (lag, advice) => {
+  growing(even(4, 100), undefined, undefined, { each: measuring, onlyA: reporting(1, 0.1), lags: [lag] })
+  expect(await watch()).toMatch(advice)
 })
 
 test('a group in which only some members measure is told to complete that', async () => {

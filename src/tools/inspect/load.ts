@@ -8,7 +8,7 @@ import { readCoPartitioning } from '../../planner/sticky/co-partitioning'
 import type { PlanRequest, Weights } from '../../planner/types'
 import { maxOf, sumOf } from '../../support/lists'
 import { type Sample, sampleParts } from '../cluster/offsets'
-import { slowMembers } from './slow-members'
+import { minLagSeconds, slowMembers } from './slow-members'
 
 /** Fewer records on the heaviest member leave its load uncertain by more than `worthwhile`. */
 const enoughRecords = 100
@@ -25,6 +25,8 @@ interface Situation {
   /** The partitions that were added after the group's last rebalance. */
   readonly unnoticed: readonly string[]
   readonly isMeasured: boolean
+  /** The partitions that needed more than one worker at the last rebalance. */
+  readonly wereTooBusy?: readonly string[]
 }
 
 const medianOf = (values: readonly number[]) => values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? 0
@@ -33,7 +35,8 @@ const medianOf = (values: readonly number[]) => values.toSorted((a, b) => a - b)
 const chanceAmong = (count: number) => Math.sqrt(2 * Math.log(count)) + 1.5
 
 /** @param group its members own what they have now */
-export function loadOf(group: Group, { seconds, records }: Sample, { lags, unnoticed, isMeasured }: Situation) {
+export function loadOf(group: Group, { seconds, records }: Sample, situation: Situation) {
+  const { lags, unnoticed, isMeasured, wereTooBusy = [] } = situation
   const recordsOf = (names: readonly string[]) => sumOf(names.map(name => sumOf(records.get(name) ?? [])))
   const perSecond = (count: number) => Math.round((10 * count) / seconds) / 10
   const members = group.members
@@ -54,13 +57,17 @@ export function loadOf(group: Group, { seconds, records }: Sample, { lags, unnot
   const isLimit = (load: number) => largest.count > mean && largest.count > (1 - worthwhile) * load
 
   const lagOf = new Map([...lags].flatMap(([topic, all]) => all.map((lag, id) => [nameOf(topic, id), lag])))
-  const flowOf = (name: string) => ({ perSecond: recordsOf([name]) / seconds, lag: lagOf.get(name) ?? null })
+  const flowOf = (name: string) => ({ name, perSecond: recordsOf([name]) / seconds, lag: lagOf.get(name) ?? null })
   const slow = slowMembers(members.map(({ memberId, names }) => ({ memberId, flows: names.map(flowOf) })))
+  const tooBusy = wereTooBusy
+    .map(flowOf)
+    .flatMap(({ name, lag, perSecond }) => ((lag ?? 0) > minLagSeconds * perSecond ? name : []))
   const added = [...unnoticed, ...[...records.keys()].filter(name => !exists(group, name))]
 
   function find() {
     if (added.length > 0) return 'grown'
-    if (heaviest < enoughRecords) return 'too-few'
+    if (tooBusy.length > 0) return 'too-busy'
+    if (heaviest < enoughRecords) return isMeasured ? 'measured' : 'too-few'
     // Weights that count records would give a slow member as much as the others, or more.
     if (slow.length > 0) return 'slow'
     if (isMeasured) return 'measured'
@@ -91,13 +98,15 @@ export function loadOf(group: Group, { seconds, records }: Sample, { lags, unnot
     meanPerSecond: perSecond(mean),
     /**
      * Weights help; they would gain little; one partition is the limit; the sample cannot tell; a topic has grown; a
-     * member is slow; or the group measures its weights itself.
+     * member is slow; a partition needs more than one worker; or the group measures its weights itself.
      */
     finding,
     /** The new partitions that the group has not noticed, or that appeared during the sample. */
     added,
     /** The members that are behind at an ordinary rate. */
     slow,
+    /** The partitions that were measured to need more than one worker, and are still behind. */
+    tooBusy,
     /** The partition, or the co-partitioned ones, below whose load no assignment gets, if that is what limits it. */
     limit:
       finding === 'one-partition' || (helps && isLimit(after))

@@ -1,15 +1,17 @@
 import { plan, unevenTopics } from '../../planner'
 import { weightOf } from '../../planner/input/weights'
-import { partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../planner/partition-lists'
+import { namesOf, partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../planner/partition-lists'
 import { topicsTogether } from '../../planner/sticky/co-partitioning'
 import type { PartitionList, Weights } from '../../planner/types'
 import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
+import { needsMoreThanAWorker } from '../../report/falling-behind'
 import { list } from '../../report/log-lines'
 import { maxOf, minOf, sumOf } from '../../support/lists'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
 import type { Deploy } from './deploy'
 import type { Load } from './load'
+import { sharesOf, tooBusyIn } from './measured'
 import { coPartitionedIn, stockLeaderOf } from './request'
 import { surplusOf } from './surplus'
 import { notesOnUnassigned, whyUnassigned } from './unassigned'
@@ -35,7 +37,8 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
   const { groupId, state, protocol, topics, lags } = group
   // Brokers return subscriptions and assignments only for a stable group, so the assignment is judged only then.
   const verdict = state === 'Stable' ? verdictOn(group, evenTopics) : null
-  const members = group.members.map(member => memberReport(member, group))
+  const shares = sharesOf(group)
+  const members = group.members.map(member => memberReport(member, group, shares))
   const notes = [...group.notes, ...notesOn(group)]
   if (members.some(({ handOver }) => handOver)) notes.push('a hand-over is under way, so the balance is not final')
   for (const note of verdict ? notesOnUnassigned(verdict) : []) notes.push(note)
@@ -45,6 +48,8 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
     notes.push(
       `weights: 'measured' is missing on ${list(unmeasured)}. The load of such a member is guessed, and as the leader it ignores all measurements`,
     )
+  const tooBusy = tooBusyIn(group)
+  if (tooBusy.length > 0) notes.push(`as of the last rebalance, ${needsMoreThanAWorker(tooBusy)}`)
   const lag = sumOfLags(Object.entries(topics).map(([topic, count]) => (count > 0 ? lags.get(topic) : [])))
   const weights = group.weights ?? null
   const leader = stockLeaderOf(group)
@@ -58,6 +63,8 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
     isMeasured,
     /** In such a group, the members that lack the option. */
     unmeasured,
+    /** The partitions that are behind, and needed more than one worker at the last rebalance. */
+    tooBusy,
     /** The topics that the members' option of this name keeps together. */
     coPartitioned: coPartitionedIn({ topics: group.specs, members: readersOf(group) }),
     /** In a stock group, a member whose order of topics gives the current assignment. */
@@ -91,6 +98,7 @@ function furthestBehind({ lags, members }: LiveGroup) {
 function memberReport(
   { metadata, subscription, claims, assignment, ...ids }: LiveMember,
   { state, lags, weights }: LiveGroup,
+  shares: ReadonlyMap<string, number> | null,
 ) {
   const held = claims.owned.length > 0
   const claimed = partitionsByTopic(held ? claims.owned : claims.released)
@@ -112,6 +120,8 @@ function memberReport(
     assigned: partitionsByTopic(assignment.partitions),
     /** The sum of the weights of `assigned`. Null unless the group has readable weights. */
     load: weights && weights !== 'unknown' ? weightOfAll(weights, assignment.partitions) : null,
+    /** The workers that `assigned` needs, as measured by the last rebalance. Null without measurements. */
+    workers: shares && sumOf(namesOf(assignment.partitions).map(name => shares.get(name) ?? 0)),
     /** The version of the member's application, if it runs this package and has one. */
     version: claims.version ?? null,
     /** The member's part in a hand-over, as of the last rebalance. */

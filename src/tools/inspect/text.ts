@@ -68,7 +68,10 @@ function memberFields(member: MemberReport, { verdict, isMeasured }: GroupReport
     Subscribes: `${topics.join(', ') || 'nothing'}${rackId ? ` (rack ${rackId})` : ''}`,
     Unreadable: unreadable && `${unreadable}; ${effect}`,
     Assigned: countAndList(assigned),
-    Load: member.load !== null && `${rounded(member.load)}, by ${isMeasured ? 'measured ' : ''}weights`,
+    Load:
+      member.workers === null
+        ? member.load !== null && `${rounded(member.load)}, by ${isMeasured ? 'measured ' : ''}weights`
+        : `${Math.round(100 * member.workers)}% of a worker, as measured by the last rebalance`,
     'Hand-over': handOver && handOverTexts[handOver],
     Incoming: sizeOf(incoming) > 0 && countAndList(incoming),
     Before: hasChanged && `${before}; ${generation}, ${claimed.held ? 'held' : 'released'} when it last joined`,

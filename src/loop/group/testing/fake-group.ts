@@ -138,7 +138,7 @@ export function fakeConsumer() {
     backOff: jest.fn<PartitionConsumer['backOff']>(),
     isStuck: jest.fn(() => false),
     keepsFailing: jest.fn(() => false),
-    loads: () => ({ partitions: [], concurrency: 1 }),
+    loads: () => ({ partitions: [], concurrency: 1, growing: [] }),
   }
   const listener = {
     joining: jest.fn(),

@@ -59,7 +59,10 @@ export class FetchResults {
     if (hasRecords) cursor.recordsFetched(fetched)
     const readsCommitted = this.run.service.fetch.isolationLevel === isolationLevels.readCommitted
     const end = readsCommitted && lastStableOffset >= 0n ? lastStableOffset : highWatermark
-    if (end >= 0n) state.meter.logSeen(end)
+    if (end >= 0n) {
+      state.meter.logSeen(end)
+      state.lag.endSeen(end)
+    }
     // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
     // nothing left to read, even if its fetch offset is below `end`.
     cursor.backlogSeen(responseHasRecords && end > buffer.fetchOffset)

@@ -1,5 +1,6 @@
 import { byTopic, nameOf } from '../../../cluster/by-topic'
 import { type FetchedPartition, type FetchRequest, type FetchResponse, withoutRecords } from '../../../cluster/requests'
+import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
 
@@ -43,6 +44,8 @@ export class FetchSession {
   private id = 0
   private epoch: number
   private requests = 0
+  /** When the last response came that had all the news of the session's partitions, by `now()`. */
+  private newsAt = 0
 
   /** @param isWanted false for a connection that is too rarely used to take up one of the broker's few sessions */
   constructor(
@@ -65,6 +68,11 @@ export class FetchSession {
   isAtOffsetOf({ name, index, buffer }: PartitionState): boolean {
     const asked = this.asked.get(name)
     return asked?.index === index && asked.fetchOffset === buffer.fetchOffset
+  }
+
+  /** When a response last implied that the partition's log ends where an earlier one has said; 0 if none has. */
+  confirmedAt(state: PartitionState): number {
+    return this.isAtOffsetOf(state) && this.asked.get(state.name)!.noNews.highWatermark >= 0n ? this.newsAt : 0
   }
 
   /** Whether the next request would ask the same about the partition as the latest. */
@@ -115,6 +123,7 @@ export class FetchSession {
       answeredIn: 0,
     }
     this.asked.set(name, asked)
+    if (this.isWanted) state.fetchSession = this
     return asked
   }
 
@@ -149,6 +158,7 @@ export class FetchSession {
       }
     // An empty response can also be how the broker enforces a quota.
     const silenceIsNoNews = !wasFull && !(clientSideThrottleTime > 0 && answers.length === 0)
+    if (silenceIsNoNews) this.newsAt = now()
     for (const asked of silenceIsNoNews ? this.due : this.asked.values())
       if (asked.answeredIn !== this.requests)
         answers.push({ asked, result: silenceIsNoNews ? asked.noNews : undefined })

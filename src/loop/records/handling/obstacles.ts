@@ -113,6 +113,8 @@ export class Obstacles {
     if (isUnstable(error)) return { reason: 'a transaction that has sent an offset for it has not ended' }
     if (lookup === 'committed' || lookup === 'rewind') return { reason: 'its committed offset cannot be read', error }
     if ((buffer.isEmpty || lookup) && broker === undefined) return { reason: 'it has no leader' }
+    // Redpanda also throttles an idle consumer that shares its quota with others.
+    if (error === quotaExceeded && !lookup && state.lag.records === 0) return null
     if (buffer.isEmpty && error === quotaExceeded)
       return { reason: `broker ${broker} throttles this client, which exceeds its quota` }
     if ((buffer.isEmpty && error) || lookup) return { reason: `it cannot be fetched from broker ${broker}`, error }

@@ -1,0 +1,70 @@
+import { sumOf } from '../../support/lists'
+import { now } from '../../support/timing'
+
+/** A lag is unknown if the end of the log is older than this. */
+export const maxAgeMs = 60_000
+/** A member falls behind when its lag has grown for so many minutes. */
+export const growingMinutes = 5
+/** A growth counts if it is more than this share of the records that were finished meanwhile. */
+const minGrowth = 0.05
+
+/** One partition's lag: the end of what the consumer may read, minus its position. */
+export class Lag {
+  /** When a broker last told the end of the log, by `now()`. */
+  seenAt = 0
+  /** The lowest lag of each of the last minutes, and the position at its end. A burst does not raise the lowest. */
+  minutes: { readonly lag: number; readonly position: bigint }[] = []
+  private end: bigint | null = null
+  private lowest = Number.POSITIVE_INFINITY
+
+  constructor(private readonly cursor: { readonly position: bigint | null }) {}
+
+  /** Null while the end or the position is unknown. */
+  get records(): number | null {
+    const { position } = this.cursor
+    if (this.end === null || position === null || position < 0n || now() - this.seenAt > maxAgeMs) return null
+    return Math.max(0, Number(this.end - position))
+  }
+
+  /** @param end null if a lookup has failed */
+  endSeen(end: bigint | null, at = now()): void {
+    this.end = end
+    this.seenAt = at
+    // Only a fresh end counts for the trend, because the lag seems to shrink while the end gets old.
+    this.lowest = Math.min(this.lowest, this.records ?? this.lowest)
+  }
+
+  /** A broker has implied at that time that the end is still the same. */
+  endConfirmed(at: number): void {
+    if (at > this.seenAt) this.endSeen(this.end, at)
+  }
+
+  /** A minute without a finished record starts the series anew, because a move would not help such a partition. */
+  minuteEnded(): void {
+    const { position } = this.cursor
+    const last = this.minutes.at(-1)
+    const kept = last && position !== null && position > last.position ? this.minutes.slice(-growingMinutes) : []
+    this.minutes = position === null || !Number.isFinite(this.lowest) ? [] : [...kept, { lag: this.lowest, position }]
+    this.lowest = Number.POSITIVE_INFINITY
+  }
+}
+
+/**
+ * The partitions in which a member falls behind, the worst first; none unless their lags together keep growing.
+ *
+ * @param wasBehind whether it did a minute ago. Any growth is then enough, so that the verdict does not flap.
+ */
+export function fallingBehind<Each extends { readonly lag: Lag }>(all: readonly Each[], wasBehind: boolean): Each[] {
+  const counted = all.filter(({ lag }) => lag.minutes.length > growingMinutes)
+  const growthOf = ({ lag: { minutes } }: Each, from: number, to: number) => minutes[to]!.lag - minutes[from]!.lag
+  const growth = (from: number, to: number) => sumOf(counted.map(each => growthOf(each, from, to)))
+  const finishedIn = ({ lag: { minutes } }: Each) => Number(minutes.at(-1)!.position - minutes[0]!.position)
+  // Single minutes are too noisy, so each two are judged. The square root is what chance adds to a few slow records.
+  const finished = (2 * sumOf(counted.map(finishedIn))) / growingMinutes
+  const limit = Math.max(minGrowth * finished, Math.sqrt(finished))
+  const steps = Array.from({ length: growingMinutes - 1 }, (_, from) => growth(from, from + 2))
+  if (!(wasBehind ? steps.at(-1)! > 0 : steps.every(step => step > limit))) return []
+  const worstFirst = counted.map(each => ({ each, by: growthOf(each, 0, growingMinutes) })).sort((a, b) => b.by - a.by)
+  // A partition that only wavers beside the worst is not worth naming.
+  return worstFirst.flatMap(({ each, by }) => (by > 0 && by >= worstFirst[0]!.by / 10 ? each : []))
+}

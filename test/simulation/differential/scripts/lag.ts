@@ -1,0 +1,136 @@
+// What `status()` knows of each partition's lag and pause, what that costs, and waits that only the log can explain.
+import type { Service, ServiceOptions } from '../../driver/service'
+import { errors } from '../../kafka/protocol'
+import { below, forever, range, sleep, some, statusEachSecond, topic } from '../helpers'
+import { startPod, stop } from '../pods'
+import { type Scripts, withoutStock } from '../script'
+import { minutes } from '../shop'
+
+const lagsOf = ({ status }: Service) => Object.values(status!.lag[topic] ?? {})
+
+const asksNothing = (slots: number, everyMs?: number) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 12, brokers: 3 })
+    sim.cluster.sessionRules.slots = slots
+    const pod = await sim.start()
+    if (everyMs) setInterval(() => sim.send(0), everyMs)
+    await sleep(10_000)
+    const before = pod.sent('ListOffsets').length
+    const lags = (await statusEachSecond(pod, 300)).flatMap(({ lag }) => Object.values(lag[topic]!))
+    sim.check('unknown or high lags', lags.filter(lag => lag === null || lag > 1).length, 0)
+    sim.check('lookups', pod.sent('ListOffsets').length - before, 0)
+  })
+
+/** One call takes 12 s, and meanwhile a pod joins. */
+const waitsForListener = (options: ServiceOptions, lines: number) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const eachMessage = ({ partition }: { partition: number }) => partition === 0 && sleep(12_000)
+    const pod = await sim.start({ eachMessage, partitionsConsumedConcurrently: 4 }, options)
+    sim.send(0)
+    await sleep(1000).then(() => sim.start())
+    await sleep(20_000)
+    const advice = /for (9|1\d) s, .* handler of orders-0\. .* serviceKeepsUncommittedRecords/
+    const logged = pod.lines.filter(({ event }) => event === 'listener-wait')
+    sim.check(
+      'lines',
+      logged.map(({ message }) => advice.test(message) || message),
+      range(lines).map(() => true),
+    )
+  })
+
+export default {
+  'lag: an idle consumer knows it without a request': asksNothing(1000),
+  'lag: so does one that keeps up': asksNothing(1000, 700),
+  'lag: so does one without a fetch session': asksNothing(0, 700),
+
+  'lag: that of full, paused and unfetched partitions is at most a minute old': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 3 })
+    const limits = { maxBytes: 2000, maxBytesPerPartition: 2000 }
+    const pod = await sim.start(
+      { autoCommit: false, eachMessage: ({ message }) => message.offset === '5' && forever() },
+      limits,
+    )
+    pod.consumer.pause([{ topic, partitions: [1] }])
+    for (const _ of range(100)) sim.send(0, 10, { size: 100 })
+    const before = pod.sent('ListOffsets').length
+    for (const minute of range(3, 1)) {
+      await sleep(1000).then(() => sim.fill(10, { size: 100 }))
+      await minutes(1)
+      sim.check(`lags in minute ${minute}`, lagsOf(pod), [995 + 10 * minute, 10 * minute, 10 * minute])
+    }
+    sim.check('lookups', pod.sent('ListOffsets').length - before, below(9))
+  }),
+
+  'lag: a failed lookup makes it unknown, and harms nothing': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 1 })
+    const pod = await sim.start()
+    await sleep(1000).then(() => pod.consumer.pause([{ topic, partitions: [1] }]))
+    await sleep(10_000).then(() => sim.send(1, 7))
+    for (const [name, fault] of Object.entries({
+      error: { error: errors.unknownTopicOrPartition },
+      'no offset': { offset: -1 },
+    })) {
+      sim.cluster.distortLatest = fault
+      await minutes(1).then(() => sim.send(0))
+      await sleep(1000)
+      sim.check(`lags with ${name}`, lagsOf(pod), [0, null])
+      sim.cluster.distortLatest = undefined
+      await minutes(1)
+      sim.check(`lags after ${name}`, lagsOf(pod), [0, 7])
+    }
+    sim.check('stalledMs', pod.status!.stalledMs, 0)
+    sim.expect({ crashes: 0, joins: 1, unhandled: 7 })
+  }),
+
+  'lag: it is unknown while the broker is down': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 1 })
+    const pod = await sim.start()
+    await sleep(10_000)
+    const outage = sim.outage(100_000)
+    await sleep(65_000)
+    sim.check('meanwhile', lagsOf(pod), [null, null])
+    await outage.then(() => minutes(1))
+    sim.check('afterwards', lagsOf(pod), [0, 0])
+  }),
+
+  'lag: a paused partition follows its leader': withoutStock(async testbed => {
+    const sim = testbed({ brokers: 2, records: 1 })
+    const pod = await sim.start()
+    await sleep(1000).then(() => pod.consumer.pause([{ topic }]))
+    await sleep(10_000).then(() => sim.reassign(sim.partition()))
+    sim.send(0, 7)
+    await minutes(2)
+    sim.check('lags', lagsOf(pod), [7])
+  }),
+
+  'lag: a partition that comes back still paused shows as paused': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const pod = await startPod(sim, {}, { fromBeginning: true })
+    pod.consumer.pause([{ topic, partitions: [1] }])
+    const other = await startPod(sim, {}, { fromBeginning: true })
+    await sleep(10_000)
+    sim.check('while it is away', [Object.keys(pod.status!.paused), lagsOf(pod)], [[], [0]])
+    await stop(other).then(() => sim.send(1, 7))
+    await minutes(1)
+    sim.check('when it is back', [pod.status!.paused[topic], lagsOf(pod)], [[1], [0, 7]])
+  }),
+
+  'lag: a throttled consumer that has nothing to read is not stalled': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 3 })
+    const pod = await sim.start()
+    await sleep(1000)
+    sim.cluster.fetchThrottleMs = 2000
+    const statuses = await statusEachSecond(pod, 180)
+    sim.check('longest stall', Math.max(...statuses.map(({ stalledMs }) => stalledMs)), 0)
+    sim.cluster.distortLatest = { offset: -1 }
+    await sleep(20_000)
+    sim.check('stall while the lag is unknown', pod.status!.stalledMs, some)
+  }),
+
+  'lag: the log names a wait for the sake of listeners': waitsForListener({}, 1),
+  'lag: there is none with serviceKeepsUncommittedRecords': waitsForListener(
+    { assignor: { serviceKeepsUncommittedRecords: true } },
+    0,
+  ),
+} satisfies Scripts
