@@ -7,7 +7,8 @@ import { durationOf, fakeRun, type Options, records } from './testing/fake-run'
 /** A loop that has not started, with partition 0 of the topics `t` and `u`. */
 function start(options?: Options) {
   const fake = fakeRun(options)
-  const loop = new ConsumeLoop(fake.service, fake.run.membership, fake as never, fake.crash)
+  const group = { ...fake, habits: fake.run.habits }
+  const loop = new ConsumeLoop(fake.service, fake.run.membership, group as never, fake.crash)
   const partitions = ['t', 'u'].map(topic => Object.assign(new Partition(topic, 0), { phase: 'active' }) as Partition)
   loop.assigned(partitions)
   return { ...fake, loop, state: loop.run.partitions.get('t-0')! }
