@@ -9,8 +9,8 @@ import { Partitions } from './partitions'
 
 /** What the service has shown of itself. A restart after a CRASH runs the same code, so this outlasts the run. */
 export interface Habits {
-  /** True once `eachBatch` has resolved its records out of order (see `ResolvedRecords`). */
-  isPool: boolean
+  /** The topics whose records `eachBatch` has resolved out of order (see `ResolvedRecords`). */
+  readonly poolTopics: Set<string>
   /** True once a GROUP_JOIN listener has called `resume()` (see `LastingPauses`). */
   resumesAtJoin: boolean
   /** True once the consumer has committed a record that no `sendOffsets()` had covered (see `Fence`). */
@@ -31,7 +31,7 @@ export function createGroup(
   const callbacks = new Callbacks(reporter, assignedCalls)
   /** For each partition that was given up since the last round, the last record that a handler got, and when. */
   const givenUp = new Map<string, Readonly<{ last: bigint; generation: number; wasAlone: boolean }>>()
-  const habits: Habits = { isPool: false, resumesAtJoin: false }
+  const habits: Habits = { poolTopics: new Set<string>(), resumesAtJoin: false }
   const own = { cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, habits, inBackground }
   return { ...assignment, ...own } as const
 }

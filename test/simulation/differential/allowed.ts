@@ -126,6 +126,11 @@ export const costs = {
    */
   slowCommitsShare: 0.9,
   slowCommitsShareAt15s: 0.75,
+  /**
+   * How many batches a stop may repeat if a pool does not resolve each record, and so seems to have left some behind.
+   * This is an exception too: a pool that really has would otherwise lose them.
+   */
+  poolBatches: 1,
 }
 
 /** The services whose figures are admitted to be worse than with stock kafkajs. A ceiling is `[times stock's, plus]`. */
@@ -171,6 +176,11 @@ export const worseThanStock: Admitted[] = [
     name: "a stop waits for a batch that stock's rebalance would have ended",
     ceilings: { stopMs: [2, 2000] },
     needs: { handler: 'any', event: ['deploy'] },
+  },
+  {
+    name: "a stop waits for a batch that the rebalance after a stock pod's CRASH would have ended",
+    ceilings: { stopMs: [2, 20_000] },
+    needs: { handler: 'any', fails: 'any', event: ['leave'] },
   },
 ]
 

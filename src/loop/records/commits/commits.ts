@@ -9,6 +9,12 @@ import { CommitLimits } from './commit-limits'
 import { CommitQueue, offsetOf } from './commit-queue'
 import { type CommittedOffset, noOffset } from './committed-offset'
 
+/**
+ * A coordinator that moves refuses commits only briefly. They are retried without a limit, so whatever waited through a
+ * longer refusal could hold the consumer up for a whole outage.
+ */
+export const lastingRefusalMs = 5000
+
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
   readonly limits: CommitLimits
@@ -223,9 +229,18 @@ export class Commits {
     this.lastCommitAt = now()
   }
 
-  /** Resolves when the manual commits that are pending now have succeeded or failed. Undefined if there are none. */
+  /**
+   * Resolves when the manual commits that are pending now have succeeded or failed, or commits have been refused for
+   * `lastingRefusalMs`. Undefined if none is pending.
+   */
   manualCommitsEnded(): Promise<unknown> | undefined {
-    return this.manual.size > 0 ? Promise.allSettled(this.manual) : undefined
+    const { manual, queue } = this
+    if (manual.size === 0) return undefined
+    let haveEnded = false
+    const isRefusedForLong = () =>
+      queue.stall === 'refusal' && now() - (queue.oldestFailure?.since ?? now()) >= lastingRefusalMs
+    const ended = Promise.allSettled(manual).then(() => (haveEnded = true))
+    return Promise.race([ended, queue.changed.until(() => haveEnded || isRefusedForLong())])
   }
 
   private async addExplicit(topic: string, entry: PartitionOffset): Promise<void> {

@@ -119,7 +119,7 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const { cursor } = state
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
-    const resolved = (this.resolved = new ResolvedRecords(batch.messages, run.habits))
+    const resolved = (this.resolved = new ResolvedRecords(state.topic, batch.messages, run.habits))
     state.committed.delivering(cursor.knownPosition, afterLast)
     let isAbandoned = false
     const payload = {
@@ -146,7 +146,7 @@ export class HandlerTurn implements Turn {
     } finally {
       // A pool that was told to stop may never finish the records that it has passed over, so the partition goes on at
       // the first of them. Its other work may still run, and must not move the position past them again.
-      isAbandoned = run.habits.isPool && (this.wasInterrupted || this.wasToldToReturn)
+      isAbandoned = resolved.isPool && (this.wasInterrupted || this.wasToldToReturn)
       const gap = isAbandoned ? resolved.gap : null
       if (gap !== null && cursor.isPast(gap)) this.resolve(gap)
     }

@@ -17,6 +17,7 @@ export class ResolvedRecords {
   private count = 0
 
   constructor(
+    private readonly topic: string,
     messages: Batch['messages'],
     private readonly habits: Habits,
   ) {
@@ -26,19 +27,25 @@ export class ResolvedRecords {
   add(offset: bigint): void {
     if (offset >= this.highest) this.highest = offset
     // A handler that goes back to an offset that it has resolved, or to the start of its batch, only undoes its work.
-    else this.habits.isPool ||= offset >= BigInt(this.messages[0]!.offset) && !this.has(offset)
+    else if (!this.isPool && offset >= BigInt(this.messages[0]!.offset) && !this.has(offset))
+      this.habits.poolTopics.add(this.topic)
     this.recent.push(offset)
+  }
+
+  /** This is known for each topic, because one handler often treats its topics differently. */
+  get isPool(): boolean {
+    return this.habits.poolTopics.has(this.topic)
   }
 
   /** The first record that a pool has not resolved, although it has resolved a later one; null if there is none. */
   get gap(): bigint | null {
-    const first = this.habits.isPool ? this.firstUnresolved : null
+    const first = this.isPool ? this.firstUnresolved : null
     return first !== null && first < this.highest ? first : null
   }
 
   /** Whether a pool has finished its batch, although the last record was not the last that it has resolved. */
   get isWholeBatch(): boolean {
-    return this.habits.isPool && this.firstUnresolved === null
+    return this.isPool && this.firstUnresolved === null
   }
 
   private get firstUnresolved(): bigint | null {

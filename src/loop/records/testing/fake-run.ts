@@ -190,7 +190,7 @@ export function fakeRun(options: Options = {}) {
     cluster as never,
     coordinator as never,
     reporter as never,
-    { isPool: false, resumesAtJoin: false },
+    { poolTopics: new Set<string>(), resumesAtJoin: false },
     unguarded,
     update,
     crash,

@@ -2,8 +2,9 @@
 import type { RunOptions, Service } from '../../driver/service'
 import { costs } from '../allowed'
 import { at, atLeast, atMost, fail, sleep, sum } from '../helpers'
-import { startPod } from '../pods'
+import { startPod, stop } from '../pods'
 import type { Script, Scripts } from '../script'
+import { rowsOf, withDatabase } from '../stores'
 import type { Testbed } from '../testbed'
 
 /** Returns a function that tells how many kB of records the brokers have sent. */
@@ -120,7 +121,36 @@ const slowCommits =
     sim.check('handled', handled, atLeast(share))
   }
 
+/** Two bulk writes run at once, and each resolves only its last record. The pod stops in its fourth batch of 100. */
+const sparsePool: Script = async testbed => {
+  const { sim, database } = withDatabase(testbed, {})
+  sim.fill(100, { batches: 6, size: 100 })
+  const run: RunOptions = {
+    eachBatchAutoResolve: false,
+    async eachBatch(payload) {
+      const rows = rowsOf(payload)
+      async function write(from: number, ms: number) {
+        const chunk = rows.slice(from, from + 10)
+        await sleep(ms).then(() => database.write(...chunk))
+        payload.resolveOffset(String(chunk.at(-1)!.offset))
+      }
+      for (let i = 0; i < rows.length && payload.isRunning(); i += 20) {
+        await Promise.all([write(i, 1000), write(i + 10, 500)])
+        payload.resolveOffset(String(rows[i + 19]!.offset))
+      }
+    },
+  }
+  const start = () => startPod(sim, run, { fromBeginning: true, maxBytesPerPartition: 1 })
+  const old = await start()
+  await sim.until(() => database.rows.length >= 360)
+  await stop(old).then(start)
+  await sim.until(() => sim.committed[0] === sim.sent)
+  sim.check('lost', database.lost, 0)
+  sim.check('repeated', database.repeated, atMost(1, 100 * costs.poolBatches))
+}
+
 export default {
+  'costs: a stop repeats the batch of a pool that does not resolve each record': sparsePool,
   'costs: a delay topic with eachBatch is fetched again more often': delayTopic,
   'costs: so is a partition that is paused for its queue': pausedQueues,
   'costs: twenty invalid records in a row pass slowly': invalidRecords,
