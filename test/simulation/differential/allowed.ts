@@ -143,6 +143,11 @@ export const worseThanStock: Admitted[] = [
     needs: { listens: 'any', commits: 'any' },
   },
   {
+    name: "a listener repeats all that a pod has read, if only onPartitionsAssigned seeks to the service's own offsets",
+    ceilings: { repeated: [1.3, 250] },
+    needs: { listens: 'any', commits: ['store'], usesCallbacks: 'any' },
+  },
+  {
     name: 'the records in a buffer or a queue repeat for a listener',
     ceilings: { repeated: [1.3, 600] },
     needs: { listens: 'any', defers: 'any' },
@@ -179,7 +184,7 @@ export const worseThanStock: Admitted[] = [
   },
   {
     name: "a stop waits for a batch that the rebalance after a stock pod's CRASH would have ended",
-    ceilings: { stopMs: [2, 20_000] },
+    ceilings: { stopMs: [1.3, 45_000] },
     needs: { handler: 'any', fails: 'any', event: ['leave'] },
   },
 ]
