@@ -34,7 +34,7 @@ async function open(name: string, partitions: number, options: AssignorOptions =
   await createTopics(admin, { [topic]: partitions })
   const producer = clientOf(sharedKafka).producer()
   await producer.connect()
-  const [sent, handled, lines] = [range(partitions).fill(0), [] as string[], [] as string[]]
+  const [handled, lines] = [[] as string[], [] as string[]]
   const pods: { assignor: ReturnType<typeof cooperativeStickyAssignor>; consumer: Consumer }[] = []
   let [isEnding, sending] = [false, Promise.resolve()]
   const disconnect = () => Promise.all([producer, ...pods.map(pod => pod.consumer)].map(each => each.disconnect()))
@@ -48,7 +48,6 @@ async function open(name: string, partitions: number, options: AssignorOptions =
       range(countOf(partition)).map(() => ({ partition, value: 'x'.repeat(100) })),
     )
     if (messages.length > 0) await producer.send({ topic, messages })
-    for (const { partition } of messages) sent[partition]!++
   }
   return {
     topic,
@@ -92,7 +91,9 @@ async function open(name: string, partitions: number, options: AssignorOptions =
     async expectEachRecordOnce() {
       isEnding = true
       await sending
-      const all = sent.flatMap((count, id) => range(count).map(offset => `${id}@${offset}`))
+      // Only the broker knows what the logs hold, because kafkajs can write records twice when it retries a send().
+      const ends = await admin.fetchTopicOffsets(topic)
+      const all = ends.flatMap(({ partition, high }) => range(Number(high)).map(offset => `${partition}@${offset}`))
       await until('that all records are handled', () => handled.length >= all.length)
       await disconnect()
       expect(handled.sort()).toEqual(all.sort())
