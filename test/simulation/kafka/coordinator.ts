@@ -44,8 +44,8 @@ export class Coordinator extends Membership {
    * OffsetCommit, it is accepted between JoinGroup and SyncGroup, and renews no session.
    */
   transactionError(request: MemberRequest) {
-    if (request.generation < 0 && !request.memberId) return 0
-    return this.loading ? errors.loadInProgress : this.requestError(request)
+    if (this.loading) return errors.loadInProgress
+    return request.generation < 0 && !request.memberId ? 0 : this.requestError(request)
   }
 
   /** Called when the broker stops being the coordinator. Held JoinGroup and SyncGroup requests get NOT_COORDINATOR. */
