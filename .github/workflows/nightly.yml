@@ -43,6 +43,8 @@ jobs:
           - name: other brokers
             # The runner has Go and cargo, which build them.
             run: npx tsx integration/versions/main.ts --only kfake && npx tsx integration/suite/check/other-brokers.ts
+          - name: newer releases of other clients
+            run: npx tsx scripts/newer-clients.ts
           - name: long tests
             run: npm run test:full -- --no-skips
     env:

@@ -38,6 +38,8 @@ export interface Row {
   consumer?: Partial<ConsumerConfig>
   run?: ConsumerRunConfig
   eachBatch?: true
+  /** Reads Platformatic's client with `for await`, so that it waits for each call too. With `eachBatch`, in batches. */
+  isLikeForLike?: true
   /** Replaces the handler by one of asking-again.ts. */
   habit?: 'unresolved' | 'delay topic'
   /** Megabytes of objects that the service keeps. With an empty heap, V8 collects less often than in any real service. */
@@ -170,6 +172,8 @@ export const backlogRows: Record<string, Row> = {
     recordsPerBatch: 20,
     isTransactional: true,
   }),
+  'json-awaited': { ...backlog(json), isLikeForLike: true },
+  'json-batches': { ...backlog(json), isLikeForLike: true, eachBatch: true },
   'json-600': backlog({ ...json, topic: 'json-600', partitions: 600, recordsPerBatch: 10 }),
 }
 

@@ -12,6 +12,7 @@ import type { Backlog } from '../live/broker'
 import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
 import { countFetches, habits } from './asking-again'
 import { fetchBare } from './bare-socket'
+import { handleFromMemory } from './from-memory'
 import { type Figures, idle, type Row, steady } from './rows'
 import type { Client, OtherClient } from './sides'
 
@@ -128,10 +129,19 @@ async function startPlatformatic({ folder, settings }: OtherClient, { broker, cr
     ...security,
     ...settings,
   })
-  const stream: Readable = await client.consume({ topics: [topic], mode: 'earliest' })
+  const inBatches = row.isLikeForLike && row.eachBatch
+  const stream: Readable = await client.consume({
+    topics: [topic],
+    mode: 'earliest',
+    ...(inBatches && { batch: 1000 }),
+  })
   const handle = handlerFor(row)
-  // This client has no batches. A `data` listener is the fastest way to read it, and the one in its own benchmark.
-  stream.on('data', message => handle(message.partition, [message]))
+  async function awaitEach() {
+    for await (const each of stream) await handle(each.partition, inBatches ? each.messages : [each])
+  }
+  // A `data` listener is the fastest way to read this client, and the one in its own benchmark. It awaits nothing.
+  if (row.isLikeForLike) void awaitEach()
+  else stream.on('data', message => handle(message.partition, [message]))
 }
 
 async function startKafkaTs({ folder, settings }: OtherClient, { broker, groupId, topic, row }: Job) {
@@ -168,6 +178,8 @@ const commands = {
     // The monitor's timer would add to the CPU time of the other rows.
     if (job.row.shows.includes('longestStall')) loopDelay.enable()
     if (client === 'bare') return startBare(job)
+    if (client === 'memory')
+      return handleFromMemory(job.row.load as Backlog, Boolean(job.row.eachBatch), handlerFor(job.row))
     return typeof client === 'string' ? startKafkajs(client, job) : startOther[client.name](client, job)
   },
   countFetches: (habit: keyof typeof habits) => countFetches(consumer, habit),

@@ -10,8 +10,8 @@ export interface OtherClient {
   settings?: object
 }
 
-/** `bare` is the socket of bare-socket.ts. */
-export type Client = Target['contender'] | 'bare' | OtherClient
+/** `bare` is the socket of bare-socket.ts, and `memory` stands for from-memory.ts. */
+export type Client = Target['contender'] | 'bare' | 'memory' | OtherClient
 
 interface Side {
   title: string

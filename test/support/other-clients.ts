@@ -6,7 +6,7 @@ import { downloadEnvironment } from './environment.cjs'
 import { installNodeRelease, nodeReleases } from './node-releases'
 
 /** Platformatic's client needs Node 22, and Confluent's is compiled for it. */
-export const versions = { node: nodeReleases[22], confluent: '1.11.1', platformatic: '2.15.0', kafkaTs: '1.5.0' }
+export const versions = { node: nodeReleases[22], confluent: '1.11.1', platformatic: '2.20.0', kafkaTs: '1.5.0' }
 
 /** Returns the path of the `node` program that runs the other clients. */
 export const installNode = () => installNodeRelease(versions.node)
