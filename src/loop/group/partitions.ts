@@ -34,12 +34,19 @@ export class Partition {
    * probably deleted. If it is missing before that, the metadata are just older than the group leader's.
    */
   wasInMetadata = false
+  /** Set while `eachMessage` goes through the partition's records without checks: see `HandlerTurn.eachMessage()`. */
+  endUnchecked: (() => void) | null = null
 
   constructor(
     readonly topic: string,
     readonly id: number,
   ) {
     this.name = nameOf(topic, id)
+  }
+
+  /** Whatever may stop the partition's handler, or needs its position, has to call this first. */
+  tellTurn(): void {
+    this.endUnchecked?.()
   }
 }
 
@@ -128,6 +135,7 @@ export class Partitions {
 
   private move(partition: Partition, phase: Phase): void {
     if (partition.phase === phase) return
+    partition.tellTurn()
     partition.phase = phase
     if (phase === 'draining') this.revoked.add(partition)
     else this.revoked.delete(partition)

@@ -102,10 +102,16 @@ export class RunState {
     return false
   }
 
+  /** Whether a handler may get the partition's next record, as far as the partition itself is concerned. */
+  mayHandleOrWake(state: PartitionState): boolean {
+    return !state.awaitsEvents && !state.cursor.lookup && this.isWantedOrWake(state)
+  }
+
   /** Called after `pause()` or `resume()` of these partitions, or of the whole topic if there are no `ids`. */
   pauseChanged(topic: string, ids?: Iterable<number>): void {
     // Its quiet partitions have to leave the next Fetch. A pass right now would be costly for a service that pauses often.
     if (!ids) this.reviewedAt = Number.NEGATIVE_INFINITY
+    if (!ids) this.tellTurns()
     for (const id of ids ?? this.paused.get(topic) ?? []) {
       const state = this.partitions.get(nameOf(topic, id))
       if (state) this.wake(state)
@@ -126,9 +132,16 @@ export class RunState {
    */
   wake(state?: PartitionState): void {
     if (this.isStopped) return
+    if (state) state.partition.tellTurn()
+    else this.tellTurns()
     const changed = this.schedulePass()
     if (!state) this.changed = 'all'
     else if (changed !== 'all') changed.add(state)
+  }
+
+  /** Makes each running handler ask before its next record whether it may go on. `wake()` includes that. */
+  tellTurns(): void {
+    for (const { state } of this.turns.values()) state.partition.tellTurn()
   }
 
   /** Schedules a pass, so that the next Fetch is sent. It is one over all partitions if there was none for `reviewMs`. */
@@ -164,6 +177,7 @@ export class RunState {
   }
 
   stop(): void {
+    this.tellTurns()
     this.isRunning = false
     this.stoppedAt = now()
     this.alarm.clear()

@@ -54,6 +54,13 @@ export class CommitLimits {
     return queue.names.filter(name => !run.turns.has(name)).length < run.idleWorkers + (own ? 1 : 0)
   }
 
+  /** Whether any record may reach a limit or make a commit due. Otherwise only time, or a stall of the queue, can. */
+  get needEachRecord(): boolean {
+    const { service, membership } = this.run
+    const commitsAtOnce = membership.handOver === 'leaving' || (service.autoCommitInterval ?? 1) <= 0
+    return commitsAtOnce || service.autoCommitThreshold != null || this.queue.stall !== null
+  }
+
   get areReached(): boolean {
     const { queue } = this
     if (queue.isEmpty) return false

@@ -185,6 +185,7 @@ export class CommitQueue {
       this.failingSince = undefined
       this.lastRejection = null
     }
+    if (this.stall) this.run.tellTurns()
     commits.forEach((pending, i) => {
       this.inFlight.delete(pending.name)
       if (this.queued.has(pending.name)) this.unchecked.add(pending.name)
@@ -199,6 +200,7 @@ export class CommitQueue {
 
   private readonly becameOverdue = (): void => {
     this.stall = 'silence'
+    this.run.tellTurns()
     this.run.inBackground(() => this.waits.update())
   }
 

@@ -9,11 +9,14 @@ import type { BatchSummary } from '../service'
 export class OpenBatch {
   /** The number of messages in the whole batch. */
   readonly size: number
+  /** How many of them `eachMessage` has finished. */
+  handled = 0
   /** With `eachBatch`, all its messages at once. */
   whole: Batch | null = null
   /** The messages of the current slice, and the index of the first that is not handled yet. */
   private messages: Batch['messages'] = []
   private index = 0
+  private skipped = 0
 
   private constructor(
     /** The slices after the current one. */
@@ -59,10 +62,33 @@ export class OpenBatch {
     return this.index === this.messages.length && this.slices.length === 0
   }
 
+  /** The offset after `next`. */
+  get afterNext(): bigint {
+    return BigInt(this.next!.offset) + 1n
+  }
+
   /** Moves past `next`. `startOffset` is the offset after that message. */
   advance(startOffset: bigint): void {
     this.index++
+    this.handled++
     this.startOffset = startOffset
+  }
+
+  /** Moves past `next`, unless it ends its slice. That leaves `startOffset` behind until `catchUp()`. */
+  skip(): boolean {
+    if (this.index + 1 >= this.messages.length) return false
+    this.index++
+    this.skipped++
+    return true
+  }
+
+  /** Returns whether `skip()` had moved on. */
+  catchUp(): boolean {
+    if (this.skipped === 0) return false
+    this.startOffset = BigInt(this.messages[this.index - 1]!.offset) + 1n
+    this.handled += this.skipped
+    this.skipped = 0
+    return true
   }
 
   /** Decodes slices until there is a `next` message, or the batch ends. After an error, each call throws it again. */

@@ -1,7 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
-import type { EachBatchPayload } from 'kafkajs'
+import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
 import { now } from '../../../support/timing'
-import { pass } from '../../group/testing/fake-timers'
+import { block, pass } from '../../group/testing/fake-timers'
+import { Rewinds } from '../positions/rewinds'
 import { type FakeRun, fakeRun, needLookup, type Options, records } from '../testing/fake-run'
 import { graceMs, HandlerTurn, turnMs, yieldMs } from './handlers'
 
@@ -89,6 +90,33 @@ test.each<[string, (fake: FakeRun) => unknown, number]>([
   const fake = await start({ eachMessage })
   await fake.turn.eachMessage(fake.open, () => false)
   expect([eachMessage.mock.calls.length, fake.a.cursor.position]).toEqual([1, BigInt(position)])
+})
+
+test.each<[string, (fake: FakeRun) => unknown, number]>([
+  ['a seek', seek, 2],
+  ['a pause of its partition', ({ paused, run }) => [run.pauseChanged('t', [0]), paused.add(0)], 3],
+  ['a pause of its topic', ({ paused, run }) => [run.pauseChanged('t'), paused.add(0)], 3],
+  ['a stop', ({ run }) => run.stop(), 3],
+  ['a rebalance event', ({ run, commits, seeks }) => void new Rewinds(run, commits, seeks).finishCalls(), 3],
+  ['a lookup', ({ a }) => needLookup(a, 'bounds'), 3],
+  ['a freeze beyond the lease', ({ membership }) => [block(1), (membership.mayConsume = false)], 3],
+])('so it is after %s in a series of quick calls', async (_, change, position) => {
+  let calls = 0
+  const fake = await start({ eachMessage: () => void (++calls === 3 && change(fake)) })
+  await fake.turn.eachMessage(fake.open, () => false)
+  expect([calls, fake.a.cursor.position]).toEqual([3, BigInt(position)])
+})
+
+test('in a series of quick calls, the position is exact when it is asked for, and after an error', async () => {
+  const seen: unknown[] = []
+  function eachMessage(payload: object) {
+    const { offset } = (payload as EachMessagePayload).message
+    if (offset === '2') seen.push(fake.a.cursor.position, fake.a.committed.lastDelivered)
+    if (offset === '4') throw new Error('failed')
+  }
+  const fake = await start({ eachMessage })
+  await expect(fake.turn.eachMessage(fake.open, () => false)).rejects.toThrow('failed')
+  expect([...seen, fake.a.cursor.position, fake.a.committed.lastDelivered]).toEqual([2n, 2n, 4n, 4n])
 })
 
 test('eachMessage waits for the commit that autoCommitThreshold calls for, and stops if the lease ends', async () => {

@@ -19,9 +19,6 @@ export const yieldMs = 5
  */
 export const graceMs = 3000
 
-/** Parsing a string as a number first is faster, and exact for up to 15 digits. */
-const parseOffset = (offset: string) => BigInt(offset.length < 16 ? Number(offset) : offset)
-
 /**
  * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage`
  * for a series of messages. `Workers` makes a new instance each time that a worker takes a partition.
@@ -66,27 +63,41 @@ export class HandlerTurn implements Turn {
     const { state, run } = this
     if (this.checkedAt !== this.progressAt && !run.membership.mayConsume) return false
     this.checkedAt = this.progressAt
-    if (!this.commits.limits.allowRecordsOrWake(state)) return false
-    return run.isWantedOrWake(state) && !state.awaitsEvents && !state.cursor.lookup && !this.seeks.has(state)
+    return this.commits.limits.allowRecordsOrWake(state) && run.mayHandleOrWake(state) && !this.seeks.has(state)
   }
 
   /**
    * Calls `eachMessage` for the batch's messages until the batch ends, the partition may no longer be handled, or
    * `turnMs` have passed while other partitions wait. Returns a summary of the messages that were handled.
+   *
+   * The checks and offsets between two calls would cost more than a quick handler. So the inner loop only counts, until
+   * somebody calls `Partition.tellTurn()` or the clock moves. It has to read the clock, because after a freeze the lease
+   * may have run out before any timer has fired.
    */
   async eachMessage(open: OpenBatch, othersWait: () => boolean): Promise<BatchSummary> {
-    const { state, run, commits, heartbeat, pause } = this
-    const { topic, id: partition } = state.partition
+    const { state, run, commits } = this
+    const { partition } = state
     const { rest } = open
-    let left = rest.size
-    // Counting offsets is much faster than parsing them. Compaction and transactions leave gaps between them.
-    const hasGaps = rest.nextOffset - open.startOffset !== BigInt(rest.size)
     const endsAt = now() + turnMs
-    for (let message = open.next; message && this.mayContinueOrWake(); message = open.next) {
-      const next = (hasGaps ? parseOffset(message.offset) : open.startOffset) + 1n
-      state.committed.delivering(open.startOffset, next)
-      await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
-      left--
+    let next = 0n
+    const deliver = () => state.committed.delivering(open.startOffset, (next = open.afterNext))
+    const endUnchecked = () => {
+      partition.endUnchecked = null
+      if (!open.catchUp()) return
+      state.cursor.resolved(open.startOffset)
+      deliver()
+    }
+    while (open.next && this.mayContinueOrWake()) {
+      // The turn's first record is resolved in full, because that makes `Commits` look at the partition.
+      const mayCount = next > 0n && this.progressAt < endsAt && !commits.limits.needEachRecord
+      deliver()
+      if (mayCount) partition.endUnchecked = endUnchecked
+      try {
+        do await this.callWith(open.next)
+        while (partition.endUnchecked && now() === this.checkedAt && open.skip())
+      } finally {
+        endUnchecked()
+      }
       open.advance(next)
       run.handledAt = this.progressAt = now()
       // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an
@@ -104,8 +115,20 @@ export class HandlerTurn implements Turn {
       state.buffer.closeBatch()
       return rest
     }
+    const left = open.size - open.handled
     open.rest = { ...rest, size: left, firstOffset: BigInt(open.next?.offset ?? open.startOffset) }
     return { ...rest, size: rest.size - left, lastOffset: open.startOffset - 1n, nextOffset: open.startOffset }
+  }
+
+  private callWith(message: object): unknown {
+    const { state, heartbeat, pause } = this
+    return this.run.service.eachMessage!({
+      topic: state.topic,
+      partition: state.partition.id,
+      message,
+      heartbeat,
+      pause,
+    })
   }
 
   /** A decoding error ends the turn. It is no error of the handler, and the next `take()` throws it. */

@@ -72,7 +72,7 @@ export class Workers {
     const { run } = this
     if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
     if (this.commits.limits.holdsBackOrWake(state)) return false
-    return !state.cursor.lookup && run.isWantedOrWake(state) && this.retries.mayAttemptOrWake(state)
+    return run.mayHandleOrWake(state) && this.retries.mayAttemptOrWake(state)
   }
 
   /** Runs the handler on the partition's next batch, then starts the auto commit. */

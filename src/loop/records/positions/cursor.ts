@@ -59,7 +59,7 @@ export interface SentLookup {
  * only in `fetching`, and only if the buffer still ends at the offset that was requested.
  */
 export class Cursor {
-  private state: FetchState = { name: 'initializing', lookup: 'committed' }
+  private current: FetchState = { name: 'initializing', lookup: 'committed' }
   private records: FetchBuffer
   /** The lookup that was sent last; null once it has been answered or has failed. */
   private inFlight: SentLookup | null = null
@@ -71,9 +71,16 @@ export class Cursor {
     this.records = new FetchBuffer(partition, service)
   }
 
+  /** A running `eachMessage` only counts its records, and works the position out when it is asked for. */
+  private get state(): FetchState {
+    this.partition.tellTurn()
+    return this.current
+  }
+
   /** The offset after the last record that the handler has finished; null while it is not known. */
   get position(): bigint | null {
-    return 'position' in this.state ? this.state.position : null
+    const { state } = this
+    return 'position' in state ? state.position : null
   }
 
   /** The position, for callers that know that there is one, such as during a handler call. Throws if there is none. */
@@ -169,12 +176,12 @@ export class Cursor {
   /** Asks for the end of the log, because the group has no committed offset while `onPartitionsAssigned` runs. */
   logEndNeeded(): void {
     this.expect('initializing')
-    this.state = { name: 'initializing', lookup: 'end' }
+    this.current = { name: 'initializing', lookup: 'end' }
   }
 
   logEndNoted(): void {
     this.expect('initializing')
-    this.state = { name: 'initializing', lookup: 'committed' }
+    this.current = { name: 'initializing', lookup: 'committed' }
   }
 
   /** Sets the offset at which reading starts, or the end of the log that has to be looked up to find that offset. */
@@ -242,12 +249,12 @@ export class Cursor {
    */
   logMayHaveChanged(): void {
     if (this.state.name !== 'fetching') return
-    this.state = { name: 'awaiting-validation', lookup: 'bounds', position: this.knownPosition }
+    this.current = { name: 'awaiting-validation', lookup: 'bounds', position: this.knownPosition }
   }
 
   offsetOutOfRange(): void {
     this.expect('fetching')
-    this.state = { name: 'awaiting-validation', lookup: 'range', position: this.knownPosition }
+    this.current = { name: 'awaiting-validation', lookup: 'range', position: this.knownPosition }
   }
 
   /**
@@ -294,7 +301,7 @@ export class Cursor {
 
   /** Goes on with the same position and buffer. */
   private resume(): void {
-    this.state = { name: 'fetching', lookup: null, position: this.knownPosition }
+    this.current = { name: 'fetching', lookup: null, position: this.knownPosition }
   }
 
   private goTo(target: bigint | Reset): void {
@@ -304,13 +311,15 @@ export class Cursor {
 
   /** Enters a state with an empty buffer. The next Fetch begins at `fetchOffset`, by default the position. */
   private enter(state: FetchState, fetchOffset = 'position' in state ? state.position : undefined): void {
-    this.state = state
+    this.partition.tellTurn()
+    this.current = state
     this.records = new FetchBuffer(this.partition, this.service, fetchOffset)
   }
 
   private get positioned(): Extract<FetchState, { position: bigint }> {
-    if ('position' in this.state) return this.state
-    throw new Error(`${this.partition.name} has no position while it is ${this.state.name}`)
+    const { state } = this
+    if ('position' in state) return state
+    throw new Error(`${this.partition.name} has no position while it is ${state.name}`)
   }
 
   private expect(...names: FetchState['name'][]): void {

@@ -57,6 +57,7 @@ export class Rewinds {
   async finishCalls(): Promise<void> {
     const { run } = this
     for (const state of run.partitions.values()) state.awaitsEvents = true
+    run.tellTurns()
     run.eventsDueAt = now()
     await run.handlersReturned()
     run.eventsDueAt = Number.POSITIVE_INFINITY
