@@ -28,6 +28,13 @@ test('the lag follows the position, and is unknown without one or without a rece
   expect(lag.records).toBeNull()
 })
 
+test('a response without news does not put off the retry of a failed lookup', () => {
+  const lag = new Lag({ position: 3n })
+  lag.endSeen(null, 1000)
+  lag.endConfirmed(2000)
+  expect([lag.records, lag.seenAt]).toEqual([null, 1000])
+})
+
 test.each<[string, boolean, Parameters<typeof partition>]>([
   ['a lag that grows', true, [rising(200)]],
   ['one that grows with a dip', true, [[0, 400, 380, 800, 900, 1300]]],

@@ -36,7 +36,7 @@ export class Lag {
 
   /** A broker has implied at that time that the end is still the same. */
   endConfirmed(at: number): void {
-    if (at > this.seenAt) this.endSeen(this.end, at)
+    if (this.end !== null && at > this.seenAt) this.endSeen(this.end, at)
   }
 
   /** A minute without a finished record starts the series anew, because a move would not help such a partition. */

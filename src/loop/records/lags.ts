@@ -94,8 +94,8 @@ export class Lags {
       state.lag.endSeen(end < 0n ? null : end, sentAt)
       // The records that pile up in a held partition are no work for this member.
       if (end >= 0n && !this.isHeld(state)) state.meter.logSeen(end)
-      // Nothing else notices that a partition which is not fetched has a new leader.
-      if (result?.error) void cluster.refresh([state])
+      // Nothing else notices that a partition which is not fetched has a new leader, or that its broker has died.
+      if (end < 0n) void cluster.refresh([state])
     }
   }
 }

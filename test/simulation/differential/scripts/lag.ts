@@ -104,6 +104,42 @@ export default {
     sim.check('lags', lagsOf(pod), [7])
   }),
 
+  'lag: so it does if that broker has died': withoutStock(async testbed => {
+    const sim = testbed({ brokers: 3, partitions: 3, records: 1 })
+    const pod = await sim.start()
+    await sleep(1000).then(() => pod.consumer.pause([{ topic }]))
+    await sleep(10_000).then(() => sim.cluster.stop(3, {}))
+    sim.fill(7)
+    // The first request for metadata may go to the dead broker too, so it can take three lookups.
+    await minutes(3)
+    sim.check('lags', lagsOf(pod), [7, 7, 7])
+  }),
+
+  'lag: it ends at an open transaction, and follows a seek': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 5 })
+    const pod = await sim.start()
+    await sleep(1000).then(() => pod.consumer.pause([{ topic, partitions: [1] }]))
+    for (const id of [0, 1]) sim.send(id, 3, { producer: 1 })
+    await minutes(1)
+    sim.check('while it is open', lagsOf(pod), [0, 0])
+    for (const id of [0, 1]) sim.send(id, 1, { producer: 1, marker: 'commit' })
+    await minutes(1)
+    sim.check('after its commit', lagsOf(pod), [0, 4])
+    pod.consumer.seek({ topic, partition: 1, offset: '2' })
+    await sleep(1000)
+    sim.check('after a seek', lagsOf(pod), [0, 7])
+  }),
+
+  'lag: it stays known during a long poll of two minutes': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 1 })
+    const pod = await sim.start({}, { maxWaitTimeInMs: 120_000 })
+    await sleep(10_000)
+    const before = pod.sent('ListOffsets').length
+    const lags = (await statusEachSecond(pod, 600)).flatMap(({ lag }) => Object.values(lag[topic]!))
+    sim.check('unknown or high lags', lags.filter(lag => lag !== 0).length, 0)
+    sim.check('lookups', pod.sent('ListOffsets').length - before, below(14))
+  }),
+
   'lag: a partition that comes back still paused shows as paused': withoutStock(async testbed => {
     const sim = testbed({ partitions: 2 })
     const pod = await startPod(sim, {}, { fromBeginning: true })
