@@ -46,3 +46,13 @@ test('one call that hangs hardly counts, but slow calls that recur do', () => {
   meter.handled(1, 120_000)
   expect(meter.read(true)!.share).toBeGreaterThan(0.6)
 })
+
+test('a slow first call hardly counts either, unless the next is as slow', () => {
+  const shareAfter = (slowCalls: number) => {
+    const meter = new Meter()
+    for (let call = 0; call < slowCalls; call++) meter.handled(1, 120_000)
+    return measure(300, {}, meter).read(true)!.share
+  }
+  expect(shareAfter(1)).toBeLessThan(0.25)
+  expect(shareAfter(2)).toBeGreaterThan(0.6)
+})

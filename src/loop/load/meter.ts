@@ -9,6 +9,7 @@ const reportAfterMs = 0.9 * measuringMs
 /** A lone slow turn counts for so many times the usual time of its records at most, or `minSlowMs` if that is more. */
 const maxSlowdown = 5
 const minSlowMs = 5000
+const limitOf = (offsets: number, usualMs: number) => Math.max(minSlowMs, maxSlowdown * Math.max(1, offsets) * usualMs)
 
 const decayOver = (ms: number) => Math.exp(-ms / measuringMs)
 
@@ -24,6 +25,7 @@ export class Meter {
   private handledAt = 0
   private offsets = 0
   private handlerMs = 0
+  private turns = 0
   private slowAt = Number.NEGATIVE_INFINITY
 
   /** Called with the end of the log whenever a broker tells it. */
@@ -40,6 +42,9 @@ export class Meter {
 
   /** It counts offsets, because the log's end also grows by markers, and by records that no handler gets. */
   handled(offsets: number, ms: number): void {
+    // The first turn, which often loads state, has had nothing to be compared with. So the second is its measure.
+    if (offsets > 0 && ++this.turns === 2)
+      this.handlerMs = Math.min(this.handlerMs, limitOf(this.offsets, ms / offsets))
     const countedMs = this.countedMs(offsets, ms)
     const decay = decayOver(now() - this.handledAt)
     this.offsets = this.offsets * decay + Math.max(0, offsets)
@@ -49,7 +54,7 @@ export class Meter {
 
   /** One call that has hung says nothing about the next. If slow calls recur, they are the partition's load. */
   private countedMs(offsets: number, ms: number): number {
-    const limitMs = Math.max(minSlowMs, (maxSlowdown * Math.max(1, offsets) * this.handlerMs) / this.offsets)
+    const limitMs = limitOf(offsets, this.handlerMs / this.offsets)
     if (this.offsets < 1 || ms <= limitMs) return ms
     const recurs = now() - ms - this.slowAt < measuringMs
     this.slowAt = now()
