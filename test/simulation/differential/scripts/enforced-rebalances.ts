@@ -61,6 +61,30 @@ export default {
   'enforced rebalance: the leader resolves when the partitions have moved': mendsSkew(0),
   'enforced rebalance: so does a follower': mendsSkew(2),
 
+  'enforced rebalance: it does not wait for the warm-up of a hand-over': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const start = (version: string) => sim.start({}, { assignor: { version, onWarmUp: () => sleep(20_000) } })
+    const old = await start('v1')
+    await sleep(30_000).then(() => start('v1'))
+    await sleep(30_000).then(() => start('v2'))
+    await sleep(3000)
+    void old.assignor!.handOver({ timeoutMs: 60_000 })
+    await sleep(1000)
+    for (const pod of sim.services) {
+      const { generation } = sim.group
+      sim.check(`ms for ${pod.name}`, await sim.time(enforce(pod)), below(4000))
+      sim.check(`rounds for ${pod.name}`, sim.group.generation - generation, 1)
+    }
+  }),
+  'enforced rebalance: a call during the start shares the first rebalance': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, initialDelay: 3000 })
+    const pod = sim.service()
+    void pod.start()
+    await sleep(1000)
+    sim.check('partitions', (await enforce(pod)).at(-1)!.assigned[topic], [0, 1])
+    sim.check('generation', sim.group.generation, 1)
+  }),
+
   'enforced rebalance: a consumer that does not run says so': withoutStock(async testbed => {
     const sim = testbed({ partitions: 2 })
     await sim.start()
