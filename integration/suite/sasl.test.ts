@@ -1,5 +1,7 @@
 /** Tests each SASL mechanism on the package's own sockets, over TLS, with sessions that have to be renewed. */
 import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { type AuthenticationProviderArgs, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import { cooperativeStickyAssignor } from '../../src'
@@ -8,6 +10,9 @@ import type { RunningKafka } from '../../test/support/kafka'
 import { fewThreads } from '../../test/support/kafka/properties'
 import { passwords, setScramPassword, startSecuredKafka } from '../../test/support/secured'
 import { until } from '../../test/support/wait'
+import { temporaryDirectory } from '../../test/support/watchdog'
+
+const { saslOf } = require('../../examples/rotating-password')
 
 type Sasl = NonNullable<KafkaConfig['sasl']>
 
@@ -154,6 +159,41 @@ describe('SASL mechanisms (needs Java and OpenSSL)', () => {
     }
     expect(crash).toContain('invalid_token')
     expect(lines).toContainEqual(expect.stringContaining('Authentication fails on new connections'))
+  })
+
+  test('rotating-password.js: a consumer goes on with a new password, where one that read it once crashes', async () => {
+    const file = join(temporaryDirectory('password'), 'password')
+    const setAtBroker = (password: string) => setScramPassword(kafka, 'SCRAM-SHA-512', 'rotating', password)
+    writeFileSync(file, 'before\n')
+    await setAtBroker('before')
+    const podOf = (groupId: string, sasl: Sasl) => {
+      const [assignor] = partitionAssigners()
+      const consumer = clientOf(sasl).consumer({ groupId, partitionAssigners: [assignor!] })
+      const pod = { consumer, isRefused: () => assignor!.status().credentialsRefused, read: 0, crashes: 0 }
+      consumer.on(consumer.events.CRASH, () => pod.crashes++)
+      return pod
+    }
+    const sasl = saslOf('rotating', file)
+    const [rotating, fixed] = [podOf('rotating', sasl), podOf('fixed', { ...sasl })]
+    try {
+      for (const pod of [rotating, fixed]) {
+        await pod.consumer.connect()
+        await pod.consumer.subscribe({ topics: ['large'], fromBeginning: true })
+        await pod.consumer.run({ eachMessage: async () => void pod.read++ })
+        await until('that all records are read', () => pod.read >= values.length)
+      }
+      // The file changes after the broker, as when a Secret takes a moment to reach its pod.
+      const updating = until('refused credentials', rotating.isRefused).then(() => writeFileSync(file, 'after\n'))
+      await Promise.all([setAtBroker('after'), updating])
+      await until('a crash with the old password', () => fixed.crashes > 0)
+      await until('accepted credentials', () => !rotating.isRefused())
+      const before = rotating.read
+      rotating.consumer.seek({ topic: 'large', partition: 0, offset: '0' })
+      await until('that all records are read again', () => rotating.read >= before + values.length)
+      expect(rotating.crashes).toBe(0)
+    } finally {
+      await Promise.all([rotating, fixed].map(({ consumer }) => consumer.disconnect()))
+    }
   })
 
   test.each(names)('%s: with wrong credentials, connect() rejects as with stock', async name => {
