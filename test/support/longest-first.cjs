@@ -8,6 +8,7 @@ const longest = [
   'long/measured-weights',
   'long/three-brokers',
   'suite/examples',
+  'suite/testing-example',
   'suite/engine',
   'suite/group-per-topic',
   'membership',
