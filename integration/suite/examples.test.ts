@@ -228,6 +228,16 @@ test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
   expect(await program.end('SIGTERM')).toBe(0)
 })
 
+// The simulation plays their pauses, in scripts/back-pressure.ts.
+test.each([
+  ['back-pressure.js', /^Queued \{/, 10],
+  ['rate-limit.js', /^Sent \{/, 20],
+])('%s: reads up to the limit of mailer.js, and ends at SIGTERM', async (file, line, limit) => {
+  const program = start(file)
+  await until(`${limit} mails`, () => linesOf(program, line).length >= limit, { explain })
+  expect(await program.end('SIGTERM')).toBe(0)
+})
+
 describe('nestjs', () => {
   beforeAll(async () => {
     const cwd = await installExample('nestjs')
