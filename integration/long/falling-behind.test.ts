@@ -55,7 +55,12 @@ async function open(name: string, partitions: number, options: AssignorOptions =
     lines,
     send,
     areTogether: () => pods.some(({ assignor }) => assignor.status().assigned[topic]?.filter(isBusy).length === 2),
-    inspect: async () => (await runCommand(['inspect', '--brokers', brokers, '--group', topic, '--load'])).stdout,
+    admin,
+    /** A pod's status shows a revocation before the second round, during which `inspect` would find no assignment. */
+    async inspect() {
+      await stableOwners(admin, topic, pods.length, [topic])
+      return (await runCommand(['inspect', '--brokers', brokers, '--group', topic, '--load'])).stdout
+    },
     /** Starts the pods one by one, so that the first keeps the lowest partitions. */
     async start(count: number, handlerOf: (consumer: Consumer) => Handler, partitionsConsumedConcurrently = 1) {
       for (const index of range(count)) {
@@ -162,7 +167,7 @@ test.concurrent(
   'the lag is that of kafka-consumer-groups (needs Java)',
   async () => {
     const group = await open('compared', 3)
-    const { topic } = group
+    const { topic, admin } = group
     const producer = clientOf(sharedKafka).producer({ transactionalId: topic })
     closers.push(() => producer.disconnect())
     await producer.connect()
@@ -172,26 +177,31 @@ test.concurrent(
       await transaction[outcome]()
     }
     // Partition 0 has a backlog behind a call that waits, 1 is paused, and 2 is paused and has transactions.
-    let release = () => {}
-    const released = new Promise<void>(resolve => (release = resolve))
+    let [held, release] = [Promise.resolve(), () => {}]
+    const tool = ['-cp', `${await fetchJars()}/*`, 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand']
     await group.send(id => (id === 2 ? 0 : 10))
     await transact('commit')
-    await group.start(
-      1,
-      () =>
-        async ({ message }) =>
-          Number(message.offset) >= 10 && released,
-      3,
-    )
+    await group.start(1, () => () => held, 3)
     const { assignor, consumer } = group.pods[0]!
-    const lags = () => Object.values(assignor.status().lag[topic]!)
+    const lags = () => String(Object.values(assignor.status().lag[topic]!))
+    /** Only the broker knows the ends, because a retried send() can write twice. A marker comes after `commit()`. */
+    async function endsAfter(transactions: number) {
+      const ends = (await admin.fetchTopicOffsets(topic)).sort((a, b) => a.partition - b.partition)
+      return Number(ends[2]!.high) === 6 * transactions && ends.map(({ high }) => Number(high))
+    }
+    const starts = await until('the first marker', () => endsAfter(1))
+    await until('that all records are committed', async () => {
+      const [committed] = await admin.fetchOffsets({ groupId: topic, topics: [topic] })
+      return committed!.partitions.every(({ partition, offset }) => Number(offset) === starts[partition])
+    })
     try {
-      await until('that nothing lags', () => lags().every(lag => lag === 0))
+      held = new Promise(resolve => (release = resolve))
       consumer.pause([{ topic, partitions: [1, 2] }])
       for (const _ of range(60)) await group.send(id => [500, 7, 0][id]!)
       for (const outcome of ['commit', 'abort', 'commit'] as const) await transact(outcome)
-      await until('that the lags are known', () => String(lags()) === '30000,420,18', { explain: () => String(lags()) })
-      const tool = ['-cp', `${await fetchJars()}/*`, 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand']
+      const ends = await until('the last marker', () => endsAfter(4))
+      const expected = String(ends.map((end, id) => end - starts[id]!))
+      await until(`the lags ${expected}`, () => lags() === expected, { explain: lags })
       const flags = ['--bootstrap-server', brokers, '--describe', '--group', topic]
       const { stdout } = await run('java', [...shortLivedJvm, ...tool, ...flags])
       const rows = stdout.split('\n').flatMap(line => (line.startsWith(topic) ? [line.split(/ +/)] : []))
