@@ -126,7 +126,8 @@ export const presets: readonly Preset[] = [
   {
     key: 'racks',
     title: 'Three racks',
-    about: 'Consumers get partitions with a replica in their rack, if balance allows (KIP-881). kafkajs ignores racks.',
+    about:
+      'Consumers get partitions with a replica in their rack, if balance allows (KIP-881). kafkajs and range ignore racks, and range does well here only by luck.',
     start: {
       topics: [{ topic: 'orders', partitions: 9, racks: ['r1', 'r2', 'r3'] }],
       consumers: ['r2', 'r3', 'r1'].map((rackId, i) => ({ id: `c${i + 1}`, rackId })),

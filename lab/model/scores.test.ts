@@ -37,7 +37,48 @@ const weighted = (weight: number, ...shares: number[][]): Service => ({
 test('with weights, a strategy that moves nothing but leaves a pod heavier is not the best', () => {
   const { yardstick, best, furtherMoves } = scoresOf({ start: weighted(10, [0, 1, 2], [3, 4, 5]), steps: [[]] })
   expect([yardstick, best?.name]).toEqual([undefined, 'cooperative-sticky'])
-  expect(furtherMoves).toContainEqual({ name: 'sticky', cause: 'load', rival: 'kafka-sticky' })
+  expect(furtherMoves).toContainEqual({ name: 'sticky', cause: 'load', rivals: ['range', 'kafka-sticky'] })
+})
+
+test('in any weighted group, a strategy names only rivals that move less, and the load only if theirs is higher', () => {
+  const causes = new Set<string>()
+  for (let n = 0; n < 60; n++) {
+    const weights = { a: { 0: 2 + (n % 11), 1: 1 + (n % 7), default: 2 } }
+    const start = { topics: parseTopics(`a=${4 + (n % 5)} b=1`), consumers: pods(2 + (n % 3)), options: { weights } }
+    const { rows, furtherMoves } = scoresOf({ start, steps: n % 2 ? [join] : [join, crash] })
+    const rowOf = (name: string) => rows.find(({ setup }) => setup.name === name)!
+    for (const { name, cause, rivals } of furtherMoves)
+      for (const rival of rivals.map(rowOf)) {
+        expect(rival.moved).toBeLessThan(rowOf(name).moved)
+        expect(cause === 'load').toBe(rowOf(name).loads!.heaviest < rival.loads!.heaviest)
+        causes.add(cause)
+      }
+  }
+  expect([...causes]).toEqual(expect.arrayContaining(['load', 'earlierLoad']))
+})
+
+test('in a weighted group, moves that bring coPartitioned topics together are not put down to the loads', () => {
+  const consumers = [
+    { id: 'c0', owned: ['t-0', 'u-1'] },
+    { id: 'c1', owned: ['t-1', 'u-0'] },
+  ]
+  const options = { weights: { t: 2 }, coPartitioned: [['t', 'u']] }
+  const { furtherMoves } = scoresOf({ start: { topics: parseTopics('t=2 u=2'), consumers, options }, steps: [[]] })
+  expect(furtherMoves).toContainEqual({ name: 'sticky', cause: 'together', rivals: ['kafka-sticky'] })
+})
+
+test('sticky and cooperative-sticky part without weights only in a step that they start from different assignments', () => {
+  let partings = 0
+  for (let n = 0; n < 100; n++) {
+    const topics = parseTopics(`a=${1 + (n % 5)} b=${1 + (Math.floor(n / 5) % 5)} c=${1 + Math.floor(n / 25)}`)
+    const runs = simulate({ start: { topics, consumers: pods(3) }, steps: [join, crash] })
+    const { parting } = compare(runs, undefined)
+    if (!parting) continue
+    partings++
+    const [eager, cooperative] = runs.slice(-2).map(({ outcomes }) => outcomes[parting.step]!.before)
+    expect(eager).not.toEqual(cooperative)
+  }
+  expect(partings).toBeGreaterThan(0)
 })
 
 test.each([

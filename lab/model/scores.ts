@@ -1,13 +1,10 @@
 /** Compares the strategies' runs of a scenario: against one yardstick, and with a cause for each further move. */
 
 import { isSticky } from '../../src/planner'
-import type { PlanReport } from '../../src/planner/types'
 import { sumOf } from '../../src/support/lists'
 import type { Service } from '../../src/tools/scenario/scenario'
-import { loadsAfter, type Run, totalOf } from './simulate'
-
-/** Why the package makes a move that another strategy does without. */
-export type Cause = 'load' | 'together' | 'balance' | 'topics' | 'racks' | 'earlier'
+import { type Cause, causeOf } from './causes'
+import { hasUnread, loadsAfter, type Run, totalOf } from './simulate'
 
 /** The planner leaves a member alone that is within 10 % of the mean, so such a difference decides nothing. */
 const loadTolerance = 1.1
@@ -27,7 +24,9 @@ export function compare(runs: readonly Run[], options: Service['options']) {
     const shortfall = savesMoves || kind === 'unread' ? kind : undefined
     const excess = yardstick && !shortfall ? excessOf(run, fewest) : []
     const last = outcomes.at(-1)
-    return { ...run, shortfall, excess, loads: last && loadsAfter(last) }
+    // Partitions that nobody reads burden nobody, so they would make a strategy's figures look the best.
+    const loads = last && !hasUnread(last) ? loadsAfter(last) : undefined
+    return { ...run, shortfall, excess, loads, peak: kind === 'unread' ? undefined : run.peak }
   })
 
   // A strategy that saves moves by achieving less does not compete. Of equals, the last is the best.
@@ -38,16 +37,11 @@ export function compare(runs: readonly Run[], options: Service['options']) {
     .sort((a, b) => b.stopped - a.stopped || b.moved - a.moved)
     .at(-1)
 
-  const isOurs = ({ setup }: Run) => isSticky(setup.strategy)
-  const furtherMoves = competing.filter(isOurs).flatMap(ours => {
-    const { name } = ours.setup
-    const rivals = competing.filter(other => !isOurs(other) && other.moved < ours.moved)
-    return [
-      ...ours.excess.flatMap(([cause]) => (cause === 'waste' ? [] : { name, cause, rival: undefined })),
-      ...rivals.map(rival => ({ name, cause: causeOf(ours, rival, options), rival: rival.setup.name })),
-    ]
-  })
-  return { yardstick, rows, best: best?.setup, furtherMoves }
+  const rivals = competing.filter(({ setup }) => !isSticky(setup.strategy))
+  const furtherMoves = competing
+    .filter(({ setup }) => isSticky(setup.strategy))
+    .flatMap(ours => furtherMovesOf(ours, rivals, options))
+  return { yardstick, rows, best: best?.setup, furtherMoves, parting: partingOf(runs) }
 }
 
 /** Splits the moves above the yardstick by their causes. */
@@ -66,16 +60,31 @@ function excessOf({ setup, outcomes, moved, least, evening }: Run & ReturnType<t
   })
 }
 
-/** The first of the package's goals that the rival misses in some step. */
-function causeOf(ours: Run, rival: Run, options: Service['options']): Cause {
-  const isAhead = (cost: (report: PlanReport) => number) =>
-    ours.outcomes.some(({ rounds }, step) => {
-      const [own, other] = [rounds.at(-1), rival.outcomes[step]!.rounds.at(-1)]
-      return own && other && cost(own.plan.report) < cost(other.plan.report)
-    })
-  if (options?.weights) return 'load'
-  if (options?.coPartitioned) return 'together'
-  if (isAhead(({ balance }) => balance.max - balance.min)) return 'balance'
-  if (isAhead(({ spread }) => spread.sumOfSquares)) return 'topics'
-  return isAhead(({ rackMismatches }) => rackMismatches) ? 'racks' : 'earlier'
+type Row = Run & { readonly moved: number; readonly excess: ReturnType<typeof excessOf> }
+
+/**
+ * Lists the causes of a strategy's further moves, each with the rivals that save those moves. A move that has a mark
+ * beside the figure gets no second cause from the comparison with a rival.
+ */
+function furtherMovesOf(ours: Row, rivals: readonly Row[], options: Service['options']) {
+  const marks = new Map<Cause, number>()
+  for (const [cause, moves] of ours.excess) if (cause !== 'waste') marks.set(cause, moves)
+  const marked = sumOf([...marks.values()])
+  const named = rivals
+    .filter(({ moved }) => moved < ours.moved)
+    .map(rival => ({ ...rival, cause: causeOf(ours, rival, options) }))
+    .filter(({ cause, moved }) => marks.has(cause) || ours.moved - moved > marked)
+  return [...new Set([...marks.keys(), ...named.map(({ cause }) => cause)])].map(cause => ({
+    name: ours.setup.name,
+    cause,
+    rivals: named.flatMap(rival => (rival.cause === cause ? rival.setup.name : [])),
+  }))
+}
+
+/** The first step in which sticky and cooperative-sticky move different numbers of partitions, if there is one. */
+function partingOf(runs: readonly Run[]) {
+  const movesOf = (name: string) => runs.find(({ setup }) => setup.name === name)!.outcomes.map(({ moved }) => moved)
+  const [eager, cooperative] = [movesOf('sticky'), movesOf('cooperative-sticky')]
+  const step = eager.findIndex((moved, i) => moved !== cooperative[i])
+  return step < 0 ? undefined : { step, eager: eager[step]!, cooperative: cooperative[step]! }
 }

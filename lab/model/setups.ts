@@ -16,9 +16,9 @@ const rules = {
   range: 'Splits each topic separately into ranges, in order of member ids. Ignores previous owners.',
   'kafka-sticky': 'A model of Kafka’s sticky assignor, for equal subscriptions without racks.',
   sticky:
-    'Balance first. Then each topic spread evenly, if all subscriptions are equal. Then racks. Then as few moves as any such plan can have. With weights, it balances loads instead, and moves a partition only for a clear gain.',
+    'Balance first. Then each topic spread evenly, if all subscriptions are equal. Then racks. Then as few moves as any such plan can have. With weights, it balances loads instead, and moves a partition only for a clear gain, but may miss the plan with the fewest moves.',
   'cooperative-sticky':
-    'The same plan as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed.',
+    'The same goals as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed. Each round makes a plan, so the result can differ from that of sticky.',
 }
 
 const setup = (name: keyof typeof rules, subtitle: string) => ({ name, strategy: name, subtitle, rule: rules[name] })

@@ -102,7 +102,8 @@ function neededMoves({ request, plan, members }: Round, last: Played) {
   return { least: fewest - evening - (plan.report.partitions - owned.length), evening, forRacks }
 }
 
-const hasUnread = ({ rounds, owners }: Played) => owners.size < (rounds.at(-1)?.plan.report.partitions ?? 0)
+/** Whether the step ends with a partition that has a subscriber, but no reader. */
+export const hasUnread = ({ rounds, owners }: Played) => owners.size < (rounds.at(-1)?.plan.report.partitions ?? 0)
 
 function shortfallOf(change: readonly Outcome[]): Shortfall | undefined {
   const { moved, least } = totalOf(change)

@@ -38,7 +38,8 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
   const weights = snapshot.weights === 'unknown' ? undefined : (snapshot.weights ?? undefined)
   const coPartitioned = snapshot.coPartitioned.length > 0 ? snapshot.coPartitioned : undefined
   const options = (weights || coPartitioned) && { weights, coPartitioned }
-  return { start: { topics, consumers, options, topicOrder: snapshot.stockLeader?.topics }, steps: [] }
+  const isMeasured = (weights && snapshot.isMeasured) || undefined
+  return { start: { topics, consumers, options, isMeasured, topicOrder: snapshot.stockLeader?.topics }, steps: [] }
 }
 
 const isRead = (topic: string, { members }: Snapshot) =>

@@ -74,6 +74,7 @@ const start = objectOf('a group', {
   consumers: listOf('consumers', consumer),
   topicOrder: names,
   options,
+  isMeasured: optional(checked('true or false', value => typeof value === 'boolean')),
 })
 const scenario = objectOf('a scenario', { start, steps: listOf('steps', listOf('actions', action)) })
 

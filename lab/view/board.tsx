@@ -2,7 +2,7 @@
 
 import { isSticky } from '../../src/planner'
 import { reasonsOf } from '../model/reasons'
-import { countsOf, loadsAfter, type Outcome, type Run, shareOf } from '../model/simulate'
+import { countsOf, hasUnread, loadsAfter, type Outcome, type Run, shareOf } from '../model/simulate'
 import { rangeText } from '../model/wording'
 import { CopyButton, Switch } from './controls'
 import { Rows } from './rows'
@@ -88,7 +88,9 @@ function Figures({ outcome }: { outcome: Outcome }) {
   const figures = {
     moved: outcome.moved,
     stopped: outcome.stopped,
-    ...(loads ? { load: rangeText(loads.all) } : { 'each has': rangeText(countsOf(outcome)) }),
+    ...(loads
+      ? { load: hasUnread(outcome) ? '–' : rangeText(loads.all) }
+      : { 'each has': rangeText(countsOf(outcome)) }),
     ...(hasRacks && { 'other rack': outcome.rounds.at(-1)?.plan.report.rackMismatches ?? '–' }),
   }
   return (

@@ -103,13 +103,13 @@ function LivePage({ since, latest, stable, change, log, moved }: History) {
   )
 }
 
-function describeState({ at, state, protocol, weights, members, topics, lag }: Snapshot): string {
+function describeState({ at, state, protocol, weights, isMeasured, members, topics, lag }: Snapshot): string {
   const partitions = sumOf(Object.values(topics))
   const size = [counted(members.length, 'member'), counted(partitions, 'partition')]
   return listed(
     state,
     protocol,
-    weights && 'with weights',
+    weights ? `with ${isMeasured ? 'measured ' : ''}weights` : isMeasured && 'measures its load, no weights so far',
     ...size,
     partitions > 0 && describeLag(lag, partitions),
     `seen at ${timeOf(at)}`,
@@ -173,7 +173,11 @@ function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | un
         ))}
       </p>
       {loads && (
-        <p class="faint">A member’s load is the sum of its partitions’ weights. The mean is {rounded(loads.mean)}.</p>
+        <p class="faint">
+          A member’s load is the sum of its partitions’ weights. The mean is {rounded(loads.mean)}.
+          {snapshot.isMeasured &&
+            ' The group measures the weights by handler time, and updates them only in a rebalance.'}
+        </p>
       )}
       {snapshot.behind.length > 0 && (
         <p class="faint">

@@ -56,7 +56,13 @@ function Header() {
         <CopyButton label="Copy link" text={() => new URL(encode(state), location.href).href} />
       </div>
       <p class="about">{preset?.about ?? 'This custom scenario is stored in the URL: copy the link to share it.'}</p>
-      {options && <p class="about">{`The package’s strategies use the live group’s ${options}.`}</p>}
+      {options && (
+        <p class="about">
+          The package’s strategies use the live group’s {options}.
+          {state.scenario.start.isMeasured &&
+            ' The group measures its weights and can change them, but the lab keeps them as they were when this link was made.'}
+        </p>
+      )}
     </header>
   )
 }

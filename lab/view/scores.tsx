@@ -1,9 +1,11 @@
 /** A bar table that shows, for each strategy, how many partitions moved and how many paused in the whole scenario. */
 
-import { rounded } from '../../src/report/wording'
+import { counted, rounded } from '../../src/report/wording'
 import { groupBy } from '../../src/support/lists'
 import { partitionsOf } from '../../src/tools/scenario/scenario'
-import { type Cause, compare } from '../model/scores'
+import type { Cause } from '../model/causes'
+import type { Loads } from '../model/loads'
+import { compare } from '../model/scores'
 import type { Outcome, Shortfall } from '../model/simulate'
 import { enumerate } from '../model/wording'
 import { runs, state } from './state'
@@ -23,6 +25,10 @@ const shortfalls: Record<Shortfall, { word: string; why: string }> = {
 /** Why the package moves more: a mark beside the figure, if the moves can be counted, and the end of a sentence. */
 const causes: Record<Cause, { mark?: string; why: string }> = {
   load: { why: 'to balance the loads. The other strategies ignore the weights' },
+  earlierLoad: { why: 'to lower the heaviest load in an earlier step. At the end, it is no lower' },
+  lighter: { why: 'to even out the lighter consumers. The heaviest load is no lower for it' },
+  spread: { why: 'to spread each topic over the consumers. The heaviest load is no lower for it' },
+  search: { why: 'and the loads are no better for it. A plan by weights does not always have the fewest moves' },
   together: { why: 'to keep the coPartitioned topics together' },
   balance: { why: 'to give the consumers equal numbers of partitions' },
   topics: {
@@ -36,9 +42,17 @@ const causes: Record<Cause, { mark?: string; why: string }> = {
   },
 }
 
+/** Why sticky and cooperative-sticky, which have the same goals, can move different numbers of partitions. */
+const partings = {
+  byWeight:
+    'With weights, cooperative-sticky searches on until it has a plan that its second round will keep, so the two can arrive at different assignments.',
+  byCount:
+    'They start this step from different assignments, because an earlier second round of cooperative-sticky chose another of several equally good plans.',
+}
+
 export function Scores() {
   const { options } = state.scenario.start
-  const { yardstick, rows, best, furtherMoves } = compare(runs, options)
+  const { yardstick, rows, best, furtherMoves, parting } = compare(runs, options)
   const mostMoved = Math.max(1, ...rows.map(({ moved }) => moved))
   const mostStopped = Math.max(1, ...rows.map(({ stopped }) => stopped))
   const hasCrash = state.scenario.steps.flat().some(action => action.do === 'crash')
@@ -88,15 +102,10 @@ export function Scores() {
                         ? 'until assigned'
                         : `for up to ${noticedAfter + (setup.strategy === 'cooperative-sticky' ? 1 : 3)} s`)}
                   </Score>
-                  {loads ? (
-                    <td class="load">
-                      <b>{rounded(loads.heaviest)}</b>{' '}
-                      {loads.mean > 0 && <small>{(loads.heaviest / loads.mean).toFixed(1)} × mean</small>}
-                    </td>
+                  {options?.weights ? (
+                    <td class="load">{loads ? <Load {...loads} /> : <Unread />}</td>
                   ) : (
-                    <td class="wide-only">
-                      <b>{peak}</b>
-                    </td>
+                    <td class="wide-only">{peak === undefined ? <Unread /> : <b>{peak}</b>}</td>
                   )}
                 </>
               )}
@@ -116,15 +125,22 @@ export function Scores() {
           )
         )
       })}
-      {[...groupBy(furtherMoves, ({ cause }) => cause)].map(([cause, all]) => {
-        const listOf = (field: 'name' | 'rival') => enumerate([...new Set(all.flatMap(each => each[field] ?? []))])
-        const more = listOf('rival') ? `more partitions move than with ${listOf('rival')},` : 'further moves are made'
+      {[...groupBy(furtherMoves, ({ cause, rivals }) => `${cause} ${rivals}`)].map(([key, all]) => {
+        const { cause, rivals } = all[0]!
+        const more =
+          rivals.length > 0 ? `more partitions move than with ${enumerate(rivals)},` : 'further moves are made'
         return (
-          <p key={cause} class="faint">
-            With {listOf('name')}, {more} {causes[cause].why}.
+          <p key={key} class="faint">
+            With {enumerate(all.map(({ name }) => name))}, {more} {causes[cause].why}.
           </p>
         )
       })}
+      {parting && (
+        <p class="faint">
+          In step {parting.step}, sticky moves {counted(parting.eager, 'partition')} and cooperative-sticky{' '}
+          {parting.cooperative}. {options?.weights ? partings.byWeight : partings.byCount}
+        </p>
+      )}
     </section>
   )
 }
@@ -145,4 +161,16 @@ const Score = ({ total, least = total, most, children }: ScoreProps) => (
       <span class="bar" style={{ width: `${(100 * total) / most}%`, '--least': `${(100 * least) / (total || 1)}%` }} />
     </div>
   </td>
+)
+
+const Load = ({ heaviest, mean }: Loads) => (
+  <>
+    <b>{rounded(heaviest)}</b> {mean > 0 && <small>{(heaviest / mean).toFixed(1)} × mean</small>}
+  </>
+)
+
+const Unread = () => (
+  <>
+    <b>–</b> <small>{shortfalls.unread.word}</small>
+  </>
 )

@@ -68,6 +68,7 @@ describe.each(screens)('on a %s', screen => {
     await watch(screen, { t: 10 }, weighted)
     expect(await textsOf('.count b')).toEqual([' · load 10', ' · load 9'])
     expect(await textsOf('.remark')).toEqual([why('9')])
+    expect(String(await textsOf('header, main'))).not.toContain('measure')
     await screenshot(`live-loads-${screen}`)
     expect(await pick(chip('Members', 't-0'))).toBe('t-0: stays with client-a, weight 10')
     expect(await overflow()).toBe(0)
@@ -80,6 +81,22 @@ describe.each(screens)('on a %s', screen => {
     fakeCluster({ t: 4 }, groupOf({ a: { ...has(0), told }, b: { ...has(1, 2, 3), told } }))
     await page.getByRole('log').getByText('the weights changed: 1 of 4 partitions moved').waitFor()
     expect(await textsOf('.count b')).toEqual([' · load 0.7', ' · load 0.3'])
+  })
+
+  test('both pages say that a group’s weights are measured, the live page also before there are any', async () => {
+    const says = { load: { weights: '{}', isOverloaded: false, partitions: [] } }
+    await watch(screen, { t: 4 }, groupOf({ a: { ...has(0, 1), says }, b: { ...has(2, 3), says } }))
+    expect(await page.locator('header').textContent()).toContain('measures its load, no weights so far')
+    fakeCluster({ t: 4 }, groupOf({ a: { ...has(0), says, told }, b: { ...has(1, 2, 3), says, told } }))
+    await page.locator('.count b').first().waitFor()
+    expect(await page.locator('header').textContent()).toContain('with measured weights')
+    expect(await overflow()).toBe(0)
+    await screenshot(`live-measured-${screen}`)
+    await followLink()
+    await page.locator('button', { hasText: '+ 1' }).click()
+    await page.reload()
+    expect(await page.locator('header').textContent()).toMatch(/group’s weights\. .* measures .* keeps them/)
+    await screenshot(`lab-measured-${screen}`)
   })
 
   test('the lab compares the strategies of a weighted group by load', async () => {

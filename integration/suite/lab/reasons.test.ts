@@ -1,8 +1,18 @@
 /** Tests that the page that compares strategies explains its moves and its figures, on a desktop and on a phone. */
 
 import { describe, expect, test } from '@jest/globals'
-import { board, chip, isInView, open, page, pick, screens, screenshot } from './browser'
-import { click, press } from './controls'
+import { encode } from '../../../lab/model/url'
+import { parseTopics } from '../../../lab/model/wording'
+import type { Weights } from '../../../src/planner/types'
+import { board, chip, figuresOn, isInView, open, overflow, page, pick, screens, screenshot } from './browser'
+import { click, field, press } from './controls'
+
+/** The URL of a group with weights, whose three consumers own these partitions. */
+function weighted(topics: string, weights: Weights, ...shares: string[]): string {
+  const consumers = [0, 1, 2].map(i => ({ id: `c${i + 1}`, owned: shares[i]?.split(' ') }))
+  const start = { topics: parseTopics(topics), consumers, options: { weights } }
+  return encode({ scenario: { start, steps: [] }, step: 0 })
+}
 
 describe.each(screens)('on a %s', screen => {
   const tooltip = () => page.locator('[role=tooltip]')
@@ -67,17 +77,62 @@ describe.each(screens)('on a %s', screen => {
 
   const movesOf = (name: string) => rowOf(name).locator('.score').first().textContent()
 
-  test('all marks have one yardstick, and the move that racks cost is explained', async () => {
+  const explanations = () => page.locator('.scores p').allTextContents()
+  const loadOf = (name: string) => rowOf(name).locator('.load').textContent()
+
+  test('all marks have one yardstick, and the move that racks cost has that one cause', async () => {
     await open('#preset=racks', { screen })
     expect(await Promise.all(['kafkajs', 'range', 'sticky'].map(movesOf))).toEqual([
       '149 too many',
       '5',
       '61 for racks',
     ])
-    expect(await page.locator('.scores').textContent()).toMatch(
-      /fewest here: 5.*whose rack has a replica.*than with range/s,
-    )
+    expect(await page.locator('.scores thead').textContent()).toContain('fewest here: 5')
+    expect(await explanations()).toEqual([expect.stringMatching(/^With sticky and coop.* whose rack has a replica/)])
+    expect(await pick(chip('cooperative-sticky', 'orders-7'))).toContain('no replica in the rack of c4')
     await screenshot(`racks-${screen}`)
+  })
+
+  test('moves are said to balance the loads only against a strategy whose load in the table is higher', async () => {
+    const weights = { orders: { 0: 20, 1: 8, default: 2 } }
+    await open(weighted('orders=6', weights, 'orders-0', 'orders-1 orders-2', 'orders-3 orders-4 orders-5'), { screen })
+    await click('+ 1')
+    expect(await Promise.all(['kafka-sticky', 'sticky'].map(movesOf))).toEqual(['1', '2'])
+    expect(await loadOf('sticky')).toBe(await loadOf('kafka-sticky'))
+    expect(await explanations()).toEqual([
+      expect.stringMatching(/than with kafka-sticky, to even out the lighter consumers.* no lower/),
+    ])
+    await screenshot(`equal-loads-${screen}`)
+
+    await open(weighted('orders=6', weights), { screen })
+    await click('+ 1')
+    expect(await page.locator('.load b').allTextContents()).toEqual(['22', '28', '22', '20', '20'])
+    expect(await explanations()).toEqual([expect.stringMatching(/range and kafka-sticky, to balance the loads/)])
+  })
+
+  test('where sticky and cooperative-sticky move different numbers of partitions, the page says why', async () => {
+    await open(weighted('orders=8 audit=3', { orders: { 0: 10 } }), { screen })
+    await click('+ 1')
+    expect(await Promise.all(['sticky', 'cooperative-sticky'].map(movesOf))).toEqual(['4', '3'])
+    expect(await board('cooperative-sticky').textContent()).not.toContain('same plan')
+    expect(await explanations()).toContainEqual(
+      expect.stringMatching(/^In step 1, sticky moves 4 partitions and cooperative-sticky 3\. .*weights.*second round/),
+    )
+    await screenshot(`two-rounds-${screen}`)
+  })
+
+  test('a strategy that leaves partitions unread gets no score for its load', async () => {
+    await open(weighted('orders=8 audit=3', { orders: { 0: 10 } }), { screen })
+    await click('c1')
+    for (const label of ['every topic', 'orders']) await field(label).uncheck()
+    await click('Apply')
+    expect(await Promise.all(['kafkajs', 'sticky'].map(loadOf))).toEqual(['– some unread', '10 1.5 × mean'])
+    expect((await figuresOn('kafkajs')).at(-1)).toBe('–')
+    expect(await overflow()).toBe(0)
+    await screenshot(`unread-${screen}`)
+
+    await open('#preset=own-topics', { screen })
+    expect(await rowOf('kafkajs').locator('td').last().textContent()).toBe('– some unread')
   })
 
   test('in the first example, no strategy moves less than the package, and hand-overs move each partition once', async () => {

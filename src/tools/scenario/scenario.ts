@@ -31,6 +31,8 @@ export interface Service {
   /** The order in which consumers subscribe to every topic, and so kafkajs deals them out. By default that of `topics`. */
   readonly topicOrder?: readonly string[] | undefined
   readonly options?: Omit<ToolRequest, 'strategy' | 'topics' | 'members'> | undefined
+  /** Whether the weights in `options` are those that a live group had measured at one moment. */
+  readonly isMeasured?: boolean | undefined
 }
 
 type ConsumerVerb = 'join' | 'leave' | 'crash' | 'subscribe' | 'start' | 'stop'
