@@ -10,8 +10,8 @@ export type Start = (runner: Runner, modules: Modules) => Promise<void> | null
 
 /** The `Start` function of each consumer. The key is kafkajs' cluster object, of which each consumer has its own. */
 const starts = new WeakMap<object, Start>()
-/** The fence of each live run, by the logger of its `Kafka` instance, which the brokers of all its clients share. */
-const fences = new WeakMap<object, Map<object, Fence>>()
+/** The fence of each `Kafka` instance, by its logger, which the brokers of all its clients share. */
+const fences = new WeakMap<object, Fence>()
 const hookedPrototypes = new WeakSet<object>()
 
 /**
@@ -34,7 +34,7 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   }
 }
 
-/** Patches `Broker.prototype.txnOffsetCommit`, so that the producers of one `Kafka` instance pass the returned fences. */
+/** Patches `Broker.prototype.txnOffsetCommit`, so that the producers of one `Kafka` instance pass the returned fence. */
 export function hookProducers({ rootLogger: logger, brokerPool }: KafkaJSCluster, modules: Modules) {
   const broker = brokerPool.createBroker({ connectionPool: {}, logger })
   assume({ producerBroker: broker, encoder: modules.Encoder?.prototype })
@@ -42,11 +42,11 @@ export function hookProducers({ rootLogger: logger, brokerPool }: KafkaJSCluster
   const stock = prototype.txnOffsetCommit
   if (!hookedPrototypes.has(prototype))
     prototype.txnOffsetCommit = function (request) {
-      const all = fences.get(this.rootLogger)
-      if (!all?.size || (this.versions[api.apiKey]?.maxVersion ?? 0) < api.apiVersion) return stock.call(this, request)
+      const fence = fences.get(this.rootLogger)
+      if (!fence || (this.versions[api.apiKey]?.maxVersion ?? 0) < api.apiVersion) return stock.call(this, request)
       const fenced = (sent: TxnOffsets) => viewOf(this, { lookupRequest: () => () => txnOffsetCommit(sent, modules) })
-      return Fence.send(all.values(), request, sent => stock.call(sent.member ? fenced(sent) : this, sent))
+      return fence.send(request, sent => stock.call(sent.member ? fenced(sent) : this, sent))
     }
   hookedPrototypes.add(prototype)
-  return fences.set(logger, fences.get(logger) ?? new Map()).get(logger)!
+  return fences.set(logger, fences.get(logger) ?? new Fence()).get(logger)!
 }

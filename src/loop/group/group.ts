@@ -13,8 +13,8 @@ export interface Habits {
   readonly poolTopics: Set<string>
   /** True once a GROUP_JOIN listener has called `resume()` (see `LastingPauses`). */
   resumesAtJoin: boolean
-  /** True once the consumer has committed a record that no `sendOffsets()` had covered (see `Fence`). */
-  commitsAhead?: true
+  /** By partition, the offset before which records would not come again, and since when (see `Fence`). */
+  readonly unrepeatable: Map<string, Readonly<{ end: bigint; at: number }>>
 }
 
 /** Creates the objects that exist once per kafkajs consumer, and are reused by every `consumer.run()` and restart. */
@@ -31,7 +31,7 @@ export function createGroup(
   const callbacks = new Callbacks(reporter, assignedCalls)
   /** For each partition that was given up since the last round, the last record that a handler got, and when. */
   const givenUp = new Map<string, Readonly<{ last: bigint; generation: number; wasAlone: boolean }>>()
-  const habits: Habits = { poolTopics: new Set<string>(), resumesAtJoin: false }
+  const habits: Habits = { poolTopics: new Set<string>(), resumesAtJoin: false, unrepeatable: new Map() }
   const own = { cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, habits, inBackground }
   return { ...assignment, ...own } as const
 }

@@ -2,53 +2,59 @@ import { nameOf } from '../../cluster/by-topic'
 import type { TxnOffsets } from '../../kafkajs/internals'
 import { now } from '../../support/timing'
 import { catchUpMs, lateMs } from '../group/membership'
-import type { ConsumeLoop } from '../records/consume-loop'
+import type { ConsumeLoop as Loop } from '../records/consume-loop'
 import { HandlerTurn } from '../records/handling/handlers'
 
 type Send = (request: TxnOffsets) => Promise<unknown>
 
 /** Refuses the `sendOffsets()` of a pod that has dropped out of its group. docs/maintainers/offsets.md has the reasons. */
 export class Fence {
-  /** The transactional id whose offsets were last accepted for this consumer. */
-  lastId: string | undefined
-  /** The partitions of refused transactions. Their offsets are left out until their records come again. */
+  /** The live consumers of one `Kafka` instance, each with the transaction that it has last passed. */
+  readonly loops = new Map<Loop, { id?: string; at?: number }>()
+  /** The groups and partitions of refused transactions. Their offsets are left out until a handler has got that far. */
   private readonly refused = new Set<string>()
   private readonly firstRefusals = new WeakMap<object, number>()
 
-  constructor(private readonly loop: ConsumeLoop) {}
-
   /** Sends the offsets for the consumer whose records they probably are. Rejects if they are refused. */
-  static async send(all: Iterable<Fence>, request: TxnOffsets, send: Send): Promise<unknown> {
+  async send(request: TxnOffsets, send: Send): Promise<unknown> {
     const { groupId, topics, transactionalId } = request
-    const names = topics.flatMap(({ topic, partitions }) => partitions.map(each => nameOf(topic, each.partition)))
-    let fences = [...all].filter(({ loop: { run } }) => {
-      const isRunning = run.membership.lastRound && run.membership.state !== 'stopped'
-      return isRunning && run.coordinator.groupId === groupId && topics.every(t => run.service.topics.includes(t.topic))
+    const offsets = new Map(topics.flatMap(t => t.partitions.map(p => [nameOf(t.topic, p.partition), p.offset])))
+    const names = [...offsets.keys()]
+    let loops = [...this.loops.keys()].filter(({ run: { membership, coordinator, service } }) => {
+      const isRunning = membership.lastRound && membership.state !== 'stopped'
+      return isRunning && coordinator.groupId === groupId && topics.every(t => service.topics.includes(t.topic))
     })
-    const prefer = (test: (fence: Fence) => unknown) => (fences = fences.some(test) ? fences.filter(test) : fences)
-    const holdsOne = ({ loop }: Fence) => names.some(name => loop.run.partitions.has(name))
-    prefer(fence => holdsOne(fence) || fence.lateCall(names) || fence.loop.run.membership.wasLost)
-    prefer(({ lastId }) => lastId === transactionalId)
-    prefer(({ lastId }) => lastId === undefined)
-    const fence = fences.find(each => each.lateCall(names)) ?? fences.find(holdsOne) ?? fences[0]
-    if (!fence) return send(request)
-    const wouldLose = () =>
-      fences.some(({ loop }) => loop.run.habits.commitsAhead || names.some(n => loop.commits.withoutOffset.has(n)))
-    if ((await fence.sendAsMember(fence.withoutRefused(request), names, send, wouldLose)) !== 'refused') {
-      for (const name of names) fence.loop.commits.withoutOffset.delete(name)
-      return (fence.lastId = transactionalId)
+    const heldBy = ({ run }: Loop) => names.flatMap(name => run.partitions.get(name) ?? [])
+    for (const { name, committed, cursor } of loops.flatMap(heldBy)) {
+      const isDelivered = [committed.deliveredTo, cursor.position].some(end => Number(offsets.get(name)) <= (end ?? -1))
+      if (isDelivered && committed.last === 'delivery') this.refused.delete(`${groupId} ${name}`)
+    }
+    const isKept = (topic: string, id: number | string) => !this.refused.has(`${groupId} ${nameOf(topic, id)}`)
+    const kept = topics.map(t => ({ ...t, partitions: t.partitions.filter(p => isKept(t.topic, p.partition)) }))
+    const prefer = (test: (loop: Loop) => unknown) => (loops = loops.some(test) ? loops.filter(test) : loops)
+    prefer(each => heldBy(each).length > 0 || lateCall(each, names) || each.run.membership.wasLost)
+    for (const id of [transactionalId, undefined]) prefer(each => this.loops.get(each)!.id === id)
+    const loop = loops.find(each => lateCall(each, names)) ?? loops.find(each => heldBy(each).length > 0) ?? loops[0]
+    if (!loop) return send({ ...request, topics: kept })
+    const mayRefuse = () => !loops.some(each => this.wouldLose(each, names))
+    if ((await this.sendAsMember(loop, { ...request, topics: kept }, names, send, mayRefuse)) !== 'refused') {
+      const { unrepeatable } = loop.run.habits
+      for (const [name, { end }] of unrepeatable) if (Number(offsets.get(name)) >= end) unrepeatable.delete(name)
+      return this.loops.has(loop) && this.loops.set(loop, { id: transactionalId, at: now() })
     }
     const message = 'sendOffsets() was refused, because this pod had dropped out of its group; the records come again'
-    fence.loop.run.reporter.warn('transaction-refused', { transactionalId }, message)
-    for (const name of names) fence.refused.add(name)
-    for (const each of fences) each.rewind()
-    throw fence.loop.run.service.rebalanceError()
+    loop.run.reporter.warn('transaction-refused', { transactionalId }, message)
+    for (const name of names) this.refused.add(`${groupId} ${name}`)
+    loops.forEach(rewind)
+    throw loop.run.service.rebalanceError()
   }
 
-  private async sendAsMember(request: TxnOffsets, names: string[], send: Send, wouldLose: () => boolean) {
-    const [{ coordinator: member, membership }, { memberId }] = [this.loop.run, this.loop.run.coordinator]
-    for (let deadline = Number.POSITIVE_INFINITY; !wouldLose(); deadline = Math.min(deadline, now() + lateMs)) {
-      const [{ generation }, late] = [member, this.lateCall(names)]
+  private async sendAsMember(loop: Loop, request: TxnOffsets, names: string[], send: Send, mayRefuse: () => boolean) {
+    const { coordinator: member, membership } = loop.run
+    const { memberId } = member
+    for (let deadline = Number.POSITIVE_INFINITY; mayRefuse(); deadline = Math.min(deadline, now() + lateMs)) {
+      const { generation } = member
+      const late = lateCall(loop, names)
       if (late && !this.firstRefusals.has(late)) this.firstRefusals.set(late, now())
       // A call that retries until it succeeds would keep its worker for ever.
       if (late && now() - this.firstRefusals.get(late)! > membership.config.sessionTimeout) break
@@ -61,29 +67,28 @@ export class Fence {
     return send(request)
   }
 
-  /** The handler call that began before the member dropped out, unless these partitions are only those of later calls. */
-  private lateCall(names: string[]) {
-    const { turns, partitions } = this.loop.run
-    const late = [...turns.values()].filter(({ state }) => state.partition.phase === 'gone')
-    return late.find(({ state }) => names.includes(state.name) || !names.some(n => partitions.get(n)?.committed.last))
+  /** Whether the transaction may have a record that would not come again. It need not name that record's partition. */
+  private wouldLose(loop: Loop, names: string[]): boolean {
+    const since = (this.loops.get(loop)?.at ?? 0) - loop.run.membership.config.rebalanceTimeout
+    const found = [...loop.run.habits.unrepeatable].filter(([name, { at }]) => names.includes(name) || at > since)
+    const message = 'A transaction is not fenced, because the consumer has committed records outside a transaction'
+    if (found.some(([, { end }]) => end > 0n)) loop.run.reporter.warnOnce('transaction-unfenced', {}, message)
+    return found.length > 0
   }
+}
 
-  private withoutRefused({ topics, ...request }: TxnOffsets): TxnOffsets {
-    const { refused, loop } = this
-    for (const name of refused) if (loop.run.partitions.get(name)?.committed.last === 'delivery') refused.delete(name)
-    const kept = (t: (typeof topics)[0]) => t.partitions.filter(each => !refused.has(nameOf(t.topic, each.partition)))
-    return { ...request, topics: topics.map(each => ({ ...each, partitions: kept(each) })) }
-  }
+/** The handler call that began before the member dropped out, unless these partitions are only those of later calls. */
+function lateCall({ run: { turns, partitions } }: Loop, names: string[]) {
+  const late = [...turns.values()].filter(({ state }) => state.partition.phase === 'gone')
+  return late.find(({ state }) => names.includes(state.name) || !names.some(n => partitions.get(n)?.committed.last))
+}
 
-  private rewind(): void {
-    const { run, rewinds } = this.loop
-    for (const state of run.partitions.values()) {
-      const [{ position }, turn] = [state.cursor, run.turns.get(state.name)]
-      if (position === null || !state.committed.last) continue
-      if (turn instanceof HandlerTurn) turn.wasInterrupted = true
-      state.committed.last = 'refusal'
-      rewinds.interrupted(state, position, 'returned')
-    }
-    run.wake()
+function rewind({ run, rewinds }: Loop): void {
+  for (const turn of run.turns.values()) if (turn instanceof HandlerTurn) turn.wasInterrupted = true
+  for (const state of run.partitions.values()) {
+    if (state.cursor.position === null || !state.committed.last) continue
+    state.committed.last = 'refusal'
+    rewinds.interrupted(state, state.cursor.position, 'returned')
   }
+  run.wake()
 }

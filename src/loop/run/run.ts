@@ -16,7 +16,6 @@ import { hookProducers } from '../hook'
 import { ConsumeLoop } from '../records/consume-loop'
 import type { RunState } from '../records/state'
 import { Events } from './events'
-import { Fence } from './fence'
 import { RebalanceEvents } from './rebalance-events'
 import { serviceOf } from './service'
 
@@ -40,7 +39,7 @@ export class Run {
   private readonly events: Events
   private readonly member: Member
   private readonly rebalanceEvents: RebalanceEvents
-  private readonly fences: Map<object, Fence> | undefined
+  private readonly fenced: Map<ConsumeLoop, object> | undefined
   private ending: Promise<void> | undefined
   private wasStopped = false
   private heartbeatEventAt = now()
@@ -66,7 +65,7 @@ export class Run {
       failed: this.failed,
     })
     try {
-      this.fences = hookProducers(runner.consumerGroup.cluster, modules).set(this, new Fence(this.loop))
+      this.fenced = hookProducers(runner.consumerGroup.cluster, modules).loops.set(this.loop, {})
     } catch (error) {
       group.reporter.featureUnavailable('Patching the producers', error, 'transactions are not fenced')
     }
@@ -163,7 +162,7 @@ export class Run {
     this.ending ??= this.loop
       .stop()
       .then(() => this.member.stop())
-      .finally(() => this.fences?.delete(this))
+      .finally(() => this.fenced?.delete(this.loop))
       .then(() => this.loop.fetcherStopped)
       .finally(() => (this.hasEnded = true))
     return this.ending

@@ -7,7 +7,7 @@ import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
 import { CommitLimits } from './commit-limits'
 import { CommitQueue, offsetOf } from './commit-queue'
-import { type CommittedOffset, noOffset } from './committed-offset'
+import { type CommittedOffset, min, noOffset } from './committed-offset'
 
 /**
  * A coordinator that moves refuses commits only briefly. They are retried without a limit, so whatever waited through a
@@ -19,8 +19,6 @@ export const lastingRefusalMs = 5000
 export class Commits {
   readonly limits: CommitLimits
   readonly queue: CommitQueue
-  /** The names of the partitions whose next owner would start at the end, until a transaction has sent an offset. */
-  readonly withoutOffset = new Set<string>()
   /** The partitions whose position has changed since their last commit was queued. An auto commit checks only these. */
   private readonly dirty = new Set<PartitionState>()
   /** Every partition whose position may differ from its committed offset. `uncommitted()` removes those that do not. */
@@ -274,7 +272,8 @@ export class Commits {
   }
 
   private queued(state: PartitionState, offset: bigint): void {
-    if (offset > this.committedOffset(state) && state.committed.last) this.run.habits.commitsAhead = true
+    const end = min(offset, state.committed.deliveredTo ?? noOffset)
+    if (end > this.committedOffset(state)) this.run.habits.unrepeatable.set(state.name, { end, at: now() })
     state.committed.commitQueued(offset)
   }
 

@@ -4,7 +4,7 @@ export const noOffset = -1n
 /** Returns null for a negative offset, because Kafka treats any negative committed offset as "no offset". */
 export const offsetOrNull = (offset: bigint): bigint | null => (offset < 0n ? null : offset)
 
-const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 
 /**
  * Tracks one partition's committed offset, and which of the records that were passed to the handler are uncommitted.
@@ -12,8 +12,8 @@ const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 export class CommittedOffset {
   /** The group's committed offset as far as this member knows; null if there is none. */
   offset: bigint | null = null
-  /** Which came later: a handler's call, or a refusal by `Fence`, after which the service may drop its records. */
-  last: 'delivery' | 'refusal' | null = null
+  /** Which came last: a handler's call, a seek, or a refusal by `Fence`, after which the service may drop its records. */
+  last: 'delivery' | 'seek' | 'refusal' | null = null
   /** The offset at which reading began, if the group had no committed offset. */
   private initial: bigint | null = null
   /**
@@ -22,7 +22,7 @@ export class CommittedOffset {
    */
   private uncommittedFrom: bigint | null = null
   /** The offset after the last record passed to a handler. Unlike the position, it does not count control records. */
-  private deliveredTo: bigint | null = null
+  deliveredTo: bigint | null = null
   /** The offset of the service's last `sendOffsets()`, until a later commit or the end of a rewind. */
   private inTransaction: bigint | null = null
   /** The group's offset when this member got the partition. */
@@ -102,7 +102,7 @@ export class CommittedOffset {
   sought(): void {
     this.wasSought = true
     this.interruptedFrom = null
-    this.last &&= 'delivery'
+    this.last &&= 'seek'
   }
 
   /** Records the offset of a `sendOffsets()`. It counts as committed, although the transaction may yet be aborted. */

@@ -133,6 +133,85 @@ const restOfTheBuffer = withoutStock(async testbed => {
   expect(undefined, some)
 })
 
+/** Half of a buffer is refused and dropped. The service writes the rest later, and then another pod takes over. */
+const restAfter = (event: 'a stop' | 'a CRASH' | 'one repeated record' | 'a seek') =>
+  withoutStock(async testbed => {
+    const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
+    const buffer: Row[] = []
+    const eachMessage: RunOptions['eachMessage'] = payload => {
+      if (failures.length > 0 && event === 'a CRASH') throw new Error('the handler has failed')
+      buffer.push(rowOf(payload))
+      if (failures.length > 0) payload.pause()
+    }
+    const { pod, write } = await start(() => ({ eachMessage }))
+    await sleep(1000)
+    if (event === 'a stop' || event === 'a seek') pod.consumer.pause([{ topic }])
+    await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
+    await sleep(5000)
+    if (event === 'a stop') await pod.consumer.stop()
+    if (event === 'a seek') pod.consumer.seek(at(0))
+    await sleep(500).then(() => write(buffer.splice(0, 5)))
+    await pod.consumer.disconnect()
+    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+    await sleep(15_000)
+    sim.check('refusals', failures.length, 1)
+    sim.check('lost', database.lost, 0)
+    sim.check('committed', sim.committed[0], 10)
+  })
+
+/** A service with `autoCommit` skips a record of partition 0. Later it is removed in a transaction for partition 1. */
+const skipsARecord = (next: 'goes on' | 'stays idle') =>
+  withoutStock(async testbed => {
+    const { sim, database, failures, start, expelAndWait } = world(testbed, { partitions: 2 })
+    let fault: () => unknown = log
+    const { pod } = await start(write => ({
+      autoCommit: true,
+      eachBatch: payload => sim.sent > 1 && write(rowsOf(payload), fault),
+    }))
+    await sleep(6000).then(() => sim.send(0, 1))
+    await sleep(next === 'goes on' ? 1000 : 70_000).then(() => sim.send(next === 'goes on' ? 0 : 1, 1))
+    await sleep(2000)
+    fault = once(() => expelAndWait(5000))
+    sim.send(1, 1)
+    await sleep(15_000)
+    sim.check('refusals', failures.length, 1)
+    sim.check('written', database.rows.length, 2)
+    sim.check('warnings', pod.lines.filter(({ event }) => event === 'transaction-unfenced').length, 1)
+  })
+
+/** The input is written in transactions, so `autoCommit` commits past markers, which no `sendOffsets()` covers. */
+const readsMarkers = withoutStock(async testbed => {
+  const { sim, database, failures, start, expelAndWait } = world(testbed, {})
+  let fault: () => unknown = log
+  await start(write => ({ autoCommit: true, eachBatch: payload => write(rowsOf(payload), fault) }))
+  for (const round of range(3)) {
+    if (round === 2) fault = once(() => expelAndWait(5000))
+    sim.send(0, 1, { producer: 7 })
+    sim.send(0, 1, { producer: 7, marker: 'commit' })
+    await sleep(2000)
+  }
+  await sleep(15_000)
+  sim.check('refusals', failures.length, 1)
+  sim.check('written', database.rows.length, 3)
+})
+
+/** `autoCommit` has covered a buffer, which is written in parts while the pod is out of its group. */
+const committedBuffer = (parts: 'halves' | 'partitions' | 'one offset', waitMs = 0) =>
+  withoutStock(async testbed => {
+    const { database, start, dropOut, expect } = world(testbed, { partitions: 2, records: 4 })
+    const buffer: Row[] = []
+    const { write } = await start(() => ({ autoCommit: true, eachMessage: payload => buffer.push(rowOf(payload)) }))
+    await sleep(1000 + waitMs)
+    const isFirst = ({ partition, offset }: Row) => (parts === 'halves' ? offset < 2 : partition === 0)
+    const [first, second] = [buffer.filter(isFirst), buffer.filter(row => !isFirst(row))]
+    await write(first)
+    const writesSecond = () =>
+      parts === 'one offset' ? write(first.slice(-1)).then(() => database.write(...second)) : write(second)
+    await Promise.all([dropOut(3000), writesSecond().catch(log)])
+    await sleep(10_000)
+    expect(undefined, none)
+  })
+
 /** A call from before the removal flushes a buffer, to which the other worker has added records since the rejoin. */
 const sharedBuffer = (running: 'idle' | 'flushes' | 'returns') =>
   withoutStock(async testbed => {
@@ -321,6 +400,16 @@ export default {
     refusals: none,
   }),
   'fencing: the rest of a buffer does not commit the refused records': restOfTheBuffer,
+  'fencing: the rest of a buffer loses nothing after a stop': restAfter('a stop'),
+  'fencing: the rest of a buffer loses nothing after a CRASH': restAfter('a CRASH'),
+  'fencing: the rest of a buffer loses nothing after one repeated record': restAfter('one repeated record'),
+  'fencing: the rest of a buffer loses nothing after a seek': restAfter('a seek'),
+  "fencing: it resumes when a transaction has passed autoCommit's offset": skipsARecord('goes on'),
+  'fencing: it resumes although the partition of a skipped record stays idle': skipsARecord('stays idle'),
+  'fencing: with autoCommit, and transaction markers in the input': readsMarkers,
+  'fencing: the second half of a committed buffer is not refused': committedBuffer('halves'),
+  "fencing: a partition's committed buffer is not refused minutes later": committedBuffer('partitions', 120_000),
+  'fencing: a committed buffer is not refused if its offset is not sent': committedBuffer('one offset'),
   'fencing: a refusal delivers the records of other partitions again': sharedBuffer('idle'),
   'fencing: a running call does not commit past the refused records': sharedBuffer('flushes'),
   'fencing: autoCommit does not commit the refused records': sharedBuffer('returns'),
