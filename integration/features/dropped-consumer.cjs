@@ -3,7 +3,7 @@ const { setTimeout: sleep } = require('node:timers/promises')
 const { Kafka, logLevel } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
-const [brokers, topic] = process.argv.slice(2)
+const [brokers = '', topic = ''] = process.argv.slice(2)
 const retry = { retries: 30, maxRetryTime: 1000 }
 const kafka = new Kafka({ brokers: brokers.split(','), logLevel: logLevel.NOTHING, retry })
 const producer = kafka.producer({ transactionalId: topic, maxInFlightRequests: 1 })
@@ -11,6 +11,7 @@ const producer = kafka.producer({ transactionalId: topic, maxInFlightRequests: 1
 async function consumeAndDrop() {
   const consumer = kafka.consumer({ groupId: topic, partitionAssigners: [cooperativeStickyAssignor()] })
   let hasCommitted = false
+  /** @param {import('kafkajs').EachMessagePayload} payload */
   async function eachMessage({ partition }) {
     const transaction = await producer.transaction()
     const partitions = [{ partition, offset: '1' }]
@@ -33,7 +34,7 @@ async function main() {
   await input.commit()
   const handler = await consumeAndDrop()
   console.log('dropped')
-  while (handler.deref()) await sleep(250).then(() => global.gc())
+  while (handler.deref()) await sleep(250).then(() => global.gc?.())
   console.log('collected')
   await producer.disconnect()
 }
