@@ -11,8 +11,8 @@ type Send = (request: TxnOffsets) => Promise<unknown>
 export class Fence {
   /** The live consumers of one `Kafka` instance, each with the transaction that it has last passed. */
   readonly loops = new Map<Loop, { id?: string; at?: number }>()
-  /** The groups and partitions of refused transactions. Their offsets are left out until a handler has got that far. */
-  private readonly refused = new Set<string>()
+  /** By group and partition, the last turn before a refusal. Offsets are left out until a later turn gets that far. */
+  private readonly refused = new Map<string, number>()
   private readonly firstRefusals = new WeakMap<object, number>()
 
   /** Sends the offsets for the consumer whose records they probably are. Rejects if they are refused. */
@@ -25,9 +25,10 @@ export class Fence {
       return isRunning && coordinator.groupId === groupId && topics.every(t => service.topics.includes(t.topic))
     })
     const heldBy = ({ run }: Loop) => names.flatMap(name => run.partitions.get(name) ?? [])
-    for (const { name, committed, cursor } of loops.flatMap(heldBy)) {
-      const isDelivered = [committed.deliveredTo, cursor.position].some(end => Number(offsets.get(name)) <= (end ?? -1))
-      if (isDelivered && committed.last === 'delivery') this.refused.delete(`${groupId} ${name}`)
+    for (const { name, committed, cursor, lastTurn } of loops.flatMap(heldBy)) {
+      const isReached = [committed.deliveredTo, cursor.position].some(end => Number(offsets.get(name)) <= (end ?? -1))
+      const isAgain = committed.last && lastTurn > (this.refused.get(`${groupId} ${name}`) ?? 0)
+      if (isReached && isAgain) this.refused.delete(`${groupId} ${name}`)
     }
     const isKept = (topic: string, id: number | string) => !this.refused.has(`${groupId} ${nameOf(topic, id)}`)
     const kept = topics.map(t => ({ ...t, partitions: t.partitions.filter(p => isKept(t.topic, p.partition)) }))
@@ -44,7 +45,7 @@ export class Fence {
     }
     const message = 'sendOffsets() was refused, because this pod had dropped out of its group; the records come again'
     loop.run.reporter.warn('transaction-refused', { transactionalId }, message)
-    for (const name of names) this.refused.add(`${groupId} ${name}`)
+    for (const name of names) this.refused.set(`${groupId} ${name}`, loop.run.partitions.get(name)?.lastTurn ?? 0)
     loops.forEach(rewind)
     throw loop.run.service.rebalanceError()
   }

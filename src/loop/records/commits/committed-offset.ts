@@ -12,8 +12,8 @@ export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 export class CommittedOffset {
   /** The group's committed offset as far as this member knows; null if there is none. */
   offset: bigint | null = null
-  /** Which came last: a handler's call, a seek, or a refusal by `Fence`, after which the service may drop its records. */
-  last: 'delivery' | 'seek' | 'refusal' | null = null
+  /** Which came later: a handler's call, or a refusal by `Fence`, after which the service may drop its records. */
+  last: 'delivery' | 'refusal' | null = null
   /** The offset at which reading began, if the group had no committed offset. */
   private initial: bigint | null = null
   /**
@@ -102,7 +102,7 @@ export class CommittedOffset {
   sought(): void {
     this.wasSought = true
     this.interruptedFrom = null
-    this.last &&= 'seek'
+    this.last &&= 'delivery'
   }
 
   /** Records the offset of a `sendOffsets()`. It counts as committed, although the transaction may yet be aborted. */
