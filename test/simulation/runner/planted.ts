@@ -55,7 +55,7 @@ export const plantedBugs: Record<string, Edit & { kind: string; inServices?: tru
     inServices: true,
   },
   'a transaction does not name its member': {
-    pattern: /if \(!fence\)/,
+    pattern: /if \(!loop\)/,
     replacement: 'if (true)',
     kind: 'the transactional loop',
     inServices: true,

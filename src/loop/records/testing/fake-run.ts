@@ -190,7 +190,7 @@ export function fakeRun(options: Options = {}) {
     cluster as never,
     coordinator as never,
     reporter as never,
-    { poolTopics: new Set<string>(), resumesAtJoin: false },
+    { poolTopics: new Set<string>(), resumesAtJoin: false, unrepeatable: new Map() },
     unguarded,
     update,
     crash,
