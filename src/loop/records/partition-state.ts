@@ -24,7 +24,7 @@ export class PartitionState {
   readonly index = statesCreated++
   readonly assignedAt = now()
   readonly cursor: Cursor
-  readonly committed = new CommittedOffset()
+  readonly #committed = new CommittedOffset()
   readonly log = new KnownLog()
   readonly meter = new Meter()
   readonly lag: Lag
@@ -84,6 +84,11 @@ export class PartitionState {
 
   turnBegan(): void {
     this.lastTurn = ++turnsBegun
+  }
+
+  get committed(): CommittedOffset {
+    this.partition.tellTurn()
+    return this.#committed
   }
 
   get buffer(): BufferedRecords {

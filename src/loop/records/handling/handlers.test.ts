@@ -107,16 +107,20 @@ test.each<[string, (fake: FakeRun) => unknown, number]>([
   expect([calls, fake.a.cursor.position]).toEqual([3, BigInt(position)])
 })
 
-test('in a series of quick calls, the position is exact when it is asked for, and after an error', async () => {
+test.each<[string, (state: FakeRun['a']) => unknown]>([
+  ['the position', ({ cursor }) => cursor.position],
+  ['the last delivered offset', ({ committed }) => committed.lastDelivered],
+  ["the buffer's start", ({ buffer }) => buffer.startOffset],
+])('in a series of quick calls, %s is exact when it is asked for, and after an error', async (_, ask) => {
   const seen: unknown[] = []
   function eachMessage(payload: object) {
     const { offset } = (payload as EachMessagePayload).message
-    if (offset === '2') seen.push(fake.a.cursor.position, fake.a.committed.lastDelivered)
+    if (offset === '2') seen.push(ask(fake.a))
     if (offset === '4') throw new Error('failed')
   }
   const fake = await start({ eachMessage })
   await expect(fake.turn.eachMessage(fake.open, () => false)).rejects.toThrow('failed')
-  expect([...seen, fake.a.cursor.position, fake.a.committed.lastDelivered]).toEqual([2n, 2n, 4n, 4n])
+  expect([...seen, ask(fake.a)]).toEqual([2n, 4n])
 })
 
 test('eachMessage waits for the commit that autoCommitThreshold calls for, and stops if the lease ends', async () => {

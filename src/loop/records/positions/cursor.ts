@@ -99,6 +99,7 @@ export class Cursor {
   }
 
   get buffer(): BufferedRecords {
+    this.partition.tellTurn()
     return this.records
   }
 
