@@ -14,15 +14,15 @@ import { parseWeights, statementOf } from './weights'
 /** A weight is wrong if it is off by this share of a member's mean load, and by `minError` of a handler's time. */
 const maxError = 0.15
 const minError = 0.05
-/** It must also be off by so many standard deviations, unless its owner has found itself overloaded beyond doubt. */
+/** A wrong weight is also off by this many standard deviations, unless the partition's owner reports an overload. */
 const certainty = 3.5
-/** So many members keep the weights, besides the leader. If all did, that could overfill the group's state. */
+/** The most members that keep the weights, besides the leader. A copy for each could overfill the group's state. */
 const maxKeepers = 5
 
 type Member = PlanMember & { readonly load?: LoadReport | undefined; readonly lastGeneration: number | null }
 export type MeasuredGroup = Pick<PlanRequest, 'topics'> & { readonly members: readonly Member[] }
 
-/** A partition's share of a handler's time, as the weights have it and as far as it is known. */
+/** A partition's share of a handler's time: `expected` follows from its weight, and `share` is measured if possible. */
 interface Figure {
   readonly topic: string
   readonly id: number
@@ -46,12 +46,12 @@ export function weightsByLoad(reporter: Pick<Reporter, 'warnOnce'>, { topics, me
   const unitOf = ({ topic, id }: Figure) => nameOf(together.get(topic)?.[0] ?? topic, id)
   const units = [...groupBy(all, unitOf).values()]
   let off = units.filter(unit => isOff(unit))
-  // An overloaded member may have no single partition that stands out.
+  // A member can be overloaded although none of its partitions stands out, so their sum is checked too.
   if (off.length === 0) off = overloadedIn(reports, all).flatMap(({ own, noise }) => (isOff(own, noise) ? [own] : []))
   const worstFirst = off.flat().sort((a, b) => Math.abs(errorOf([b])) - Math.abs(errorOf([a])))
   const loadChanged = [...new Set(worstFirst.map(unitOf))]
   if (loadChanged.length === 0) return { weights: last, loadChanged }
-  // A third of the limit leaves a margin, so that the next round finds these weights right.
+  // The new weights may be off by only a third of the limit, so that the next round does not find them wrong again.
   const margins = new Map([...units, ...off].flatMap(some => some.map(each => [each, limit / 3 / some.length])))
   const isNear = (figure: Figure, share: number) =>
     Math.abs(figure.share - share) <= Math.max(margins.get(figure)!, noiseOf([figure]))
@@ -70,7 +70,10 @@ export function keepersOf(members: readonly Member[]): ReadonlySet<string> {
   return new Set(ids.filter((_, i) => i % Math.ceil(ids.length / maxKeepers) === 0))
 }
 
-/** A member that has missed a round has outdated weights, and may report partitions that it no longer reads. */
+/**
+ * The reports of the latest generation. A member that has missed a round has outdated weights, and may report
+ * partitions that it no longer reads.
+ */
 function currentReports(members: readonly Member[]): LoadReport[] {
   const generation = maxOf(members.flatMap(({ load, lastGeneration }) => (load ? (lastGeneration ?? -1) : [])))
   const sorted = members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1))
@@ -82,13 +85,13 @@ function keptWeights(reports: readonly LoadReport[]): Weights {
   return kept.find(weights => weights !== 'unknown') ?? {}
 }
 
-/** A partition without a report, as with a new owner or one that lacks the option, is taken to be as its weight says. */
+/** A partition has no report if its owner is new or lacks the option. Its share is then estimated from its weight. */
 export function figuresOf(topics: PlanRequest['topics'], reports: readonly LoadReport[], last: Weights): Figure[] {
   const reported = reports
     .flatMap(({ partitions, isOverloaded }) => partitions.map(each => (isOverloaded ? { ...each, grain: 0 } : each)))
     .filter(({ topic, id }) => id < partitionsOf(topics, topic))
   const byName = new Map(reported.map(each => [nameOf(each.topic, each.id), each]))
-  // The share of a partition that weighs 1. It follows the traffic through the day.
+  // `scale` is the share of a partition that weighs 1. It follows the traffic, so a busy hour makes no weight wrong.
   const weight = sumOf(reported.map(({ topic, id }) => weightOf(last, topic, id)))
   const scale = weight && sumOf(reported.map(({ share }) => share)) / weight
   return Object.keys(topics)
@@ -118,7 +121,7 @@ const noiseOf = (figures: readonly Pick<Figure, 'variance'>[]) =>
   certainty * Math.sqrt(sumOf(figures.map(({ variance }) => variance)))
 const meanOf = (figures: readonly Figure[]) => sumOf(figures.map(({ share }) => share)) / figures.length
 
-/** Names the partitions that differ clearly from their topic's median. The others get their mean. */
+/** Gives a partition its own weight only if it differs clearly from its topic's median. The others get their mean. */
 function summarize(all: readonly Figure[], isNear: (figure: Figure, share: number) => boolean): Weights {
   const mean = meanOf(all)
   if (all.every(figure => isNear(figure, mean))) return {}

@@ -73,7 +73,7 @@ export class Backoff {
   failures = 0
   /** The last failure; null after a success. */
   error: unknown = null
-  /** The earliest time of the next attempt, by `now()`; 0 for at once. Kept by an owner that does not sleep until then. */
+  /** The earliest time of the next attempt, by `now()`; 0 for at once. A caller that does not sleep notes it here. */
   retryAt = 0
   private denials = 0
   private firstDeniedAt = 0

@@ -11,9 +11,9 @@ const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this a
 /** The consumers that use one assignor. */
 export class Consumers {
   private newest: Consumer | undefined
-  /** Weak, so that a service that keeps creating consumers does not accumulate the old ones. */
+  /** The references are weak, so that a service that keeps creating consumers does not accumulate the old ones. */
   private refs: WeakRef<Consumer>[] = []
-  /** The service may have no reference to a crashed consumer, whose crash must still show. */
+  /** Keeps crashed consumers in memory, so that `status()` shows the crash even if the service has dropped them. */
   private crashed: Consumer[] = []
 
   get all(): Consumer[] {

@@ -107,7 +107,7 @@ const fromStatus = (figureOf: (status: Status) => number) => ({
   },
 })
 
-/** The same for a gauge with a series for each partition. A series ends when its partition has no figure. */
+/** Like `fromStatus`, for a gauge with a series for each partition. A series ends when its partition has no figure. */
 const byPartition = (figuresOf: (status: Status) => NonNullable<Status['lag']>) => ({
   aggregator: 'max',
   collect(this: Gauge) {
@@ -124,7 +124,7 @@ const onesFor = (partitions: PartitionsByTopic) =>
     Object.entries(partitions).map(([topic, ids]) => [topic, Object.fromEntries(ids.map(id => [id, 1]))]),
   )
 
-/** Reads the status of the gauge's consumers. That of a stopped consumer is null once, and then it is dropped. */
+/** Reads the status of the gauge's consumers. A stopped consumer is listed once more, with null, and then dropped. */
 function* statusesOf(gauge: Gauge): Iterable<[ConsumerLabels, Status | null]> {
   const consumers = consumersByGauge.get(gauge) ?? new Map<object, StartedConsumer>()
   for (const [consumer, { labels, status }] of consumers) {

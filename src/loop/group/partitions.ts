@@ -44,7 +44,10 @@ export class Partition {
     this.name = nameOf(topic, id)
   }
 
-  /** Whatever may stop the partition's handler, or needs its position, has to call this first. */
+  /**
+   * Makes a running `eachMessage` update the position, and check before its next record whether it may go on. Code that
+   * may stop the partition, or needs its position, has to call this first.
+   */
   tellTurn(): void {
     this.endUnchecked?.()
   }

@@ -66,7 +66,8 @@ export class Stalls {
   ) {}
 
   get longestFirst(): Stall[] {
-    // The stall of the group stands for the partitions that were lost with it, and for those whose retry it holds up.
+    // The group's stall already explains the partitions that were lost, and those whose retry waits for the group. So
+    // their own stalls are left out.
     const isCovered = ({ partition }: Stall) =>
       this.ofGroup && partition && (partition.phase === 'gone' || this.failing.has(partition.name))
     const at = now()
@@ -76,8 +77,9 @@ export class Stalls {
   }
 
   /**
-   * Adds the stall of a `FailingHandler`. The longest stall describes it, if that has an error or is about as long. But
-   * a partition that has merely been retried first does not stand for the others.
+   * Adds the stall of a `FailingHandler`. It takes the description of the longest stall, if that has an error or is
+   * about as long. But a failing partition is not named while others wait, because it may merely have been retried
+   * first.
    */
   private withFailingHandler(longestFirst: Stall[]): Stall[] {
     const { since, lastFailure, waiting } = this.handler

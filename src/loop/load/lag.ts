@@ -1,9 +1,9 @@
 import { sumOf } from '../../support/lists'
 import { now } from '../../support/timing'
 
-/** A lag is unknown if the end of the log is older than this. */
+/** A lag counts as unknown if no broker has reported the end of the log for this long. */
 export const maxAgeMs = 60_000
-/** A member falls behind when its lag has grown for so many minutes. */
+/** A member falls behind when its lag has grown for this many minutes. */
 export const growingMinutes = 5
 /** A growth counts if it is more than this share of the records that were finished meanwhile. */
 const minGrowth = 0.05
@@ -12,7 +12,10 @@ const minGrowth = 0.05
 export class Lag {
   /** When a broker last told the end of the log, by `now()`. */
   seenAt = 0
-  /** The lowest lag of each of the last minutes, and the position at its end. A burst does not raise the lowest. */
+  /**
+   * For each of the last minutes, its lowest lag and its final position. The lowest is used so that a burst does not
+   * look like growth.
+   */
   minutes: { readonly lag: number; readonly position: bigint }[] = []
   private end: bigint | null = null
   private lowest = Number.POSITIVE_INFINITY
@@ -34,7 +37,7 @@ export class Lag {
     this.lowest = Math.min(this.lowest, this.records ?? this.lowest)
   }
 
-  /** A broker has implied at that time that the end is still the same. */
+  /** Called when a Fetch response at the time `at` had no news of the partition, so that its end is still the same. */
   endConfirmed(at: number): void {
     if (this.end !== null && at > this.seenAt) this.endSeen(this.end, at)
   }
@@ -59,12 +62,13 @@ export function fallingBehind<Each extends { readonly lag: Lag }>(all: readonly 
   const growthOf = ({ lag: { minutes } }: Each, from: number, to: number) => minutes[to]!.lag - minutes[from]!.lag
   const growth = (from: number, to: number) => sumOf(counted.map(each => growthOf(each, from, to)))
   const finishedIn = ({ lag: { minutes } }: Each) => Number(minutes.at(-1)!.position - minutes[0]!.position)
-  // Single minutes are too noisy, so each two are judged. The square root is what chance adds to a few slow records.
+  // The growth is judged over two minutes at a time, because single minutes are too noisy. It must also exceed the
+  // square root of the finished records, because with few records the lag varies that much by chance.
   const finished = (2 * sumOf(counted.map(finishedIn))) / growingMinutes
   const limit = Math.max(minGrowth * finished, Math.sqrt(finished))
   const steps = Array.from({ length: growingMinutes - 1 }, (_, from) => growth(from, from + 2))
   if (!(wasBehind ? steps.at(-1)! > 0 : steps.every(step => step > limit))) return []
   const worstFirst = counted.map(each => ({ each, by: growthOf(each, 0, growingMinutes) })).sort((a, b) => b.by - a.by)
-  // A partition that only wavers beside the worst is not worth naming.
+  // A partition with less than a tenth of the worst one's growth is left out, because it may only be wavering.
   return worstFirst.flatMap(({ each, by }) => (by > 0 && by >= worstFirst[0]!.by / 10 ? each : []))
 }

@@ -10,16 +10,16 @@ import { measuringMs } from './meter'
 /** A member starts a round if its handlers need this share of their time, and `minRise` times what they needed before. */
 const maxBusy = 0.8
 const minRise = 1.15
-/** Both must hold by so many standard deviations, or a few slow records would start rounds by chance. */
+/** The load must exceed both limits by this many standard deviations, or a few slow records would start rounds. */
 const certainty = 2
 /** A member is full from when its handlers need all of their time, until they need less than this share. */
 const stillFull = 0.9
-/** The least time until it asks again, if a round has not helped. */
+/** The least time until a full member starts another round, if the last one has not relieved it. */
 const askAgainMs = 1_800_000
 const checkEveryMs = 5000
 /** For how long a member reports nothing after the coordinator has failed twice to store the group. */
 const silentMs = 3_600_000
-/** The busy share of a member that falls behind: whatever holds it back, it is full. */
+/** The least busy share of a member that falls behind. Its growing lag shows that it is full, whatever was measured. */
 const full = 1.01
 /** The partitions that a round has revoked are usually gone after this time. Until then, the round may yet help. */
 const settlingMs = 60_000
@@ -41,16 +41,18 @@ interface Member {
 }
 
 /**
- * A member's part in `weights: 'measured'`: it reports its load when it joins, and joins if that is too much. With any
- * weights or none, it logs that it falls behind.
+ * A member's part in `weights: 'measured'`: it reports its load in each JoinGroup, and starts a round if it is
+ * overloaded. Even without that option, this class warns when the member falls behind.
  */
 export class LoadReports {
-  /** A few members get the group's weights and repeat them, so that those outlive any one member. */
+  /** The group's weights, if this member is one of the few that send them back, so that they outlive the leader. */
   private weights: string | null = null
   private isOverloaded = false
-  /** The figures of the round that is under way. A repeated JoinGroup with other bytes would cost a second round. */
+  /** The figures stay fixed during a round, because a repeated JoinGroup with other bytes would cost a second round. */
   private reported: PartitionLoad[] | null = null
-  /** The lowest load since the last round. The leader has seen that load, and could not mend it. */
+  /**
+   * The lowest load since the last round. A rise counts from here, because that round has left the member this load.
+   */
   private lowest = 0
   private fullSince = Number.POSITIVE_INFINITY
   private checkAt = 0
@@ -103,7 +105,7 @@ export class LoadReports {
     membership.rejoin('this member is overloaded')
   }
 
-  /** Notes the load, and returns when the member starts a round if it stays so. */
+  /** Notes the load, and returns when the member will start a round if the load stays the same; Infinity for never. */
   private nextRoundAt(load: MemberLoad): number {
     const { atLeast, mean, atMost } = busyOf(load)
     this.lowest = Math.min(this.lowest, atMost)
@@ -122,7 +124,10 @@ export class LoadReports {
     this.reporter.log('warn', fallingBehindLine(growingMinutes, growing, outlook, dateOf(roundAt ?? 0)))
   }
 
-  /** A full member falls ever further behind, and others may have got room. So it asks without a rise, ever more rarely. */
+  /**
+   * When a full member starts a round although its load has not risen. It keeps falling behind, and other members may
+   * have got room meanwhile. The delay grows with each round that has not helped.
+   */
   private get asksAt(): number {
     const { syncedAt } = this.membership
     return this.fullSince > syncedAt ? this.fullSince : syncedAt + askAgainMs + 2 * (syncedAt - this.fullSince)

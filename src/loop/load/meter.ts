@@ -3,10 +3,10 @@ import { now } from '../../support/timing'
 
 /** Figures are smoothed over this time. No member starts a round sooner after the last. */
 export const measuringMs = 300_000
-/** They are reported a little sooner, so that all members have theirs by the time that one starts a round. */
+/** A partition's figures are reported a little sooner, so that all members have theirs when one starts a round. */
 const reportAfterMs = 0.9 * measuringMs
 
-/** A lone slow turn counts for so many times the usual time of its records at most, or `minSlowMs` if that is more. */
+/** A single slow turn counts as at most this multiple of its records' usual time, or as `minSlowMs` if that is more. */
 const maxSlowdown = 5
 const minSlowMs = 5000
 const limitOf = (offsets: number, usualMs: number) => Math.max(minSlowMs, maxSlowdown * Math.max(1, offsets) * usualMs)
@@ -40,9 +40,9 @@ export class Meter {
     this.seenAt = time
   }
 
-  /** It counts offsets, because the log's end also grows by markers, and by records that no handler gets. */
+  /** Notes a turn. It counts offsets and not records, because the log also grows by markers and aborted records. */
   handled(offsets: number, ms: number): void {
-    // The first turn, which often loads state, has had nothing to be compared with. So the second is its measure.
+    // The first turn often loads state, and no usual time was known to cap it. So it is capped by the second's speed.
     if (offsets > 0 && ++this.turns === 2)
       this.handlerMs = Math.min(this.handlerMs, limitOf(this.offsets, ms / offsets))
     const countedMs = this.countedMs(offsets, ms)
@@ -52,7 +52,9 @@ export class Meter {
     this.handledAt = now()
   }
 
-  /** One call that has hung says nothing about the next. If slow calls recur, they are the partition's load. */
+  /**
+   * Caps the time of a slow turn, because one hang says nothing about the load. Slow turns that recur count in full.
+   */
   private countedMs(offsets: number, ms: number): number {
     const limitMs = limitOf(offsets, this.handlerMs / this.offsets)
     if (this.offsets < 1 || ms <= limitMs) return ms
@@ -62,19 +64,19 @@ export class Meter {
   }
 
   /**
-   * Null until the partition has been watched for long enough.
+   * The partition's load; null until it has been watched for long enough.
    *
-   * @param isBehind whether records wait. The partition may then not be fetched, so that silence says nothing.
+   * @param isBehind whether records wait. The partition may then not be fetched, so its log may have grown unseen.
    */
   read(isBehind: boolean): Pick<PartitionLoad, 'share' | 'grain'> | null {
     const until = isBehind ? this.seenAt : now()
     if (!this.since || now() - this.since < reportAfterMs || until - this.since < measuringMs / 2) return null
-    // Without a record that was handled lately, there is no time for one.
+    // The time that a record takes is unknown if none was handled lately.
     if (this.offsets < 0.01) return this.perMs > 0 ? null : { share: 0, grain: 0 }
     const recordMs = this.handlerMs / this.offsets
     const unseen = decayOver(until - this.since)
     return {
-      // A partition has one worker at most.
+      // The share is capped at 1, because a partition cannot use more than one worker.
       share: Math.min(1, (recordMs * this.perMs * decayOver(until - this.seenAt)) / (1 - unseen)),
       grain: Math.min(1, (recordMs / (2 * measuringMs)) * ((1 + unseen) / (1 - unseen))),
     }

@@ -37,7 +37,8 @@ export class Lags {
     this.checkAt = now() + checkEveryMs
     const all = [...partitions.values()]
     for (const state of all) state.lag.endConfirmed(state.fetchSession?.confirmedAt(state) ?? 0)
-    // The younger ones go along, so that a broker does not get a request for each of them in turn.
+    // When one partition's lookup is due, those that are half-way there join it, so that a broker gets one request
+    // instead of one for each partition.
     const untold = all.filter(state => state.cursor.hasValidPosition && this.isUntold(state, lookUpAfterMs / 2))
     for (const [leader, states] of groupBy(untold, ({ topic, partition }) => cluster.leaderOf(topic, partition.id)))
       if (leader && states.some(state => this.isUntold(state, lookUpAfterMs)))
@@ -66,14 +67,19 @@ export class Lags {
     }
   }
 
-  /** A throttled partition does not wait for `ms`, because only its lag tells whether it is stalled. */
+  /**
+   * Whether the end of the log has been neither reported nor asked for in `ms`. A throttled partition without a known
+   * lag does not wait that long, because only its lag tells whether it is stalled.
+   */
   private isUntold({ partition, lag, assignedAt, endAskedAt, backoff }: PartitionState, ms: number): boolean {
     if (now() - Math.max(lag.seenAt, assignedAt, endAskedAt) >= ms) return true
     const isAsking = endAskedAt > lag.seenAt
     return backoff.error === quotaExceeded && !lag.records && !isAsking && !this.run.service.isPaused(partition)
   }
 
-  /** Whether the service keeps the partition paused. One that it pauses for back-pressure still gets turns. */
+  /**
+   * Whether the partition is paused, and has had no turn for a minute. A pause for back-pressure is usually shorter.
+   */
   private isHeld({ partition, turnEndedAt }: PartitionState): boolean {
     return this.run.service.isPaused(partition) && now() - turnEndedAt > minuteMs
   }

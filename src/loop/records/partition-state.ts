@@ -32,7 +32,7 @@ export class PartitionState {
   endAskedAt = 0
   /** The fetch session that has last asked for the partition. */
   fetchSession: { confirmedAt(state: PartitionState): number } | null = null
-  /** For its lookups and Fetch requests. The delay ends when a Fetch succeeds, or there is a new leader or position. */
+  /** Delays the partition's lookups and Fetch requests, until a Fetch succeeds or there is a new leader or position. */
   readonly backoff = new Backoff()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null

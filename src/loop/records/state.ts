@@ -109,7 +109,8 @@ export class RunState {
 
   /** Called after `pause()` or `resume()` of these partitions, or of the whole topic if there are no `ids`. */
   pauseChanged(topic: string, ids?: Iterable<number>): void {
-    // Its quiet partitions have to leave the next Fetch. A pass right now would be costly for a service that pauses often.
+    // A paused topic's quiet partitions have to leave the next Fetch, which takes a pass over all partitions. That pass
+    // is only marked as due, because making it now would be costly for a service that pauses often.
     if (!ids) this.reviewedAt = Number.NEGATIVE_INFINITY
     if (!ids) this.tellTurns()
     for (const id of ids ?? this.paused.get(topic) ?? []) {

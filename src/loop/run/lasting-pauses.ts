@@ -2,7 +2,10 @@ import { Alarm } from '../../support/alarm'
 import { now } from '../../support/timing'
 import type { Partition } from '../group/partitions'
 
-/** Most pauses are back-pressure, and end by themselves. One that outlasts a round by this time may wait for a listener. */
+/**
+ * Most pauses are back-pressure, and end by themselves. If a pause outlasts a round by this time, the service may be
+ * waiting for GROUP_JOIN to end it.
+ */
 export const ownResumeMs = 30_000
 
 /**
@@ -37,7 +40,9 @@ export class LastingPauses {
     if (this.dueAt.size > 0 && waitMs > 0) this.alarm.ringBy(at)
   }
 
-  /** Called after each `resume()`. A later pause of the same partition has outlasted no round. */
+  /**
+   * Called after each `resume()`. Forgets the resumed partitions, so that a new pause does not count as the old one.
+   */
   resumed(): void {
     for (const each of this.dueAt.keys()) if (!this.isPaused(each)) this.dueAt.delete(each)
   }

@@ -132,7 +132,8 @@ export class RebalanceEvents {
     this.update()
     if (!this.emitting || !events.hasListeners('consumer.rebalancing')) return
     await within(this.emitting, membership.options.drainTimeoutMs)
-    // The event may wait for the handler of another partition. A move before it would repeat the uncommitted records.
+    // REBALANCING may still wait for another partition's handler. A revoked partition with uncommitted records stays
+    // meanwhile, because its next owner would repeat the records that the listener has yet to commit.
     const isInTime = () =>
       !this.emitting ||
       !records.isRunning ||
@@ -149,7 +150,8 @@ export class RebalanceEvents {
     const { events, membership } = this
     const { rewinds } = this.loop
     do {
-      // Handlers go on during this wait. If only REBALANCING is due, the group's round would wait too.
+      // Handlers go on while the events wait for the last GROUP_JOIN listener. A lone REBALANCING does not wait,
+      // because it would hold up the group's round.
       if (this.awaitsListener && !this.isAway)
         await membership.changed.until(() => !this.awaitsListener || this.isAway, this.pauses.until)
       const mayDiscard =

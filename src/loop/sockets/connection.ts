@@ -49,7 +49,7 @@ class BrokerConnection implements Connection {
   private own: Socket | undefined
   /** The socket that is being opened. It replaces `own` only once it is open, because opening may fail. */
   private opening: Socket | undefined
-  /** How long an `isolated` request waits for that socket. It looks after each `waitForChange()`. */
+  /** Limits an `isolated` request's wait for that socket. It is checked after each `waitForChange()`. */
   private openingDeadline: Deadline | undefined
   /**
    * The last of the requests that wait for a socket or use a borrowed socket. These requests are sent one at a time, so
@@ -118,7 +118,7 @@ class BrokerConnection implements Connection {
     const { open, failures } = sockets
     if (open.length === 0 && failure && !this.opening) throw failure.error
     if (sockets.backoffLeftMs(!sockets.lenderFor(this)) === 0) this.reconnect()
-    // Only now, because `reconnect()` closes spare sockets.
+    // The lender is chosen after `reconnect()`, because that closes spare sockets.
     const lender = sockets.lenderFor(this)
     if (open.length === 0 && !this.opening) throw failures?.error
     if (!failures && this.openingMs < borrowAfterMs) return undefined

@@ -2,8 +2,9 @@ import { maxDelayMs, now, timers } from '../../support/timing'
 
 /**
  * A time limit that leaves out the time in which the process was blocked, and so could not read its sockets. Its owner
- * looks at it in steps, and a look that comes late postpones it. So a block of any length costs one step. It must cost
- * something, or a process that is blocked again and again would never give a dead socket up. Times are by `now()`.
+ * calls `look()` once per step, and a late call postpones the deadline by its delay. So a block of any length uses up
+ * one step. If it used up none, a process that is blocked again and again would never give up a dead socket. Times are
+ * by `now()`.
  */
 export class Deadline {
   /** When the time is over, unless the process is blocked before. */
@@ -38,7 +39,10 @@ export class Deadline {
   }
 }
 
-/** DNS, TCP, TLS and SASL take several round trips, and a block may come before each. */
+/**
+ * Opening a socket gets many steps, because the process may be blocked before each round trip of DNS, TCP, TLS and
+ * SASL.
+ */
 const openingSteps = 10
 
 /**

@@ -15,9 +15,12 @@ const silenceMs = 5000
 const commitMs = 6000
 /** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
 const rememberMs = 30_000
-/** Each time that this much has arrived, `requestTimeout` begins anew. A line that brings less counts as broken. */
+/** `requestTimeout` restarts each time that this many bytes have arrived, so that a slow but working link is kept. */
 export const progressBytes = 64_000
-/** A response needs a single round trip, so few steps are enough. More would wake the process during each long poll. */
+/**
+ * The steps of a request's `Deadline`. Few suffice for one round trip, and more would wake the process during each long
+ * poll.
+ */
 export const requestSteps = 5
 const never = Number.POSITIVE_INFINITY
 

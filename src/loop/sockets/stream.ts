@@ -89,7 +89,10 @@ export class Stream {
     }
   }
 
-  /** Only a socket's creator can give it `onread`. kafkajs' default factory is new for each client, so its source tells it. */
+  /**
+   * Only a socket's creator can give it `onread`, so kafkajs' default `socketFactory` is treated specially. That
+   * function is new for each client, so it is recognized by its source text.
+   */
   private create(onConnect: () => void): Duplex {
     const { host, port, ssl, socketFactory } = this.config
     const { onread } = this.frames

@@ -265,7 +265,10 @@ export class Wire {
     }
   }
 
-  /** Any broker can answer a Metadata or a FindCoordinator, for which an ApiVersions may only have opened the socket. */
+  /**
+   * Whether a timeout needs no REQUEST_TIMEOUT event, because another broker has answered such a request since. Any
+   * broker can answer Metadata or FindCoordinator. ApiVersions always counts, as its socket may be meant for those.
+   */
   private isAnsweredElsewhere({ call, sentAt }: Exchange): boolean {
     const { apiKey } = call.api
     const isForAnyBroker = apiKey === apiKeys.Metadata || apiKey === apiKeys.GroupCoordinator

@@ -94,7 +94,10 @@ export async function removeCrashed(
   }
 }
 
-/** Begins no transaction, because that would need a further permission, and make Kafka create an internal topic. */
+/**
+ * Checks only that the broker offers fencing. A real transaction would need a further permission, and make Kafka create
+ * an internal topic.
+ */
 export async function findFencing({ cluster }: GroupConnection, limit: TimeLimit, warnings: string[]) {
   if (warnings.join().includes('Patching the producers')) return fails('the producers of this kafkajs are different')
   const asked = cluster.sendToAny(async broker => broker)

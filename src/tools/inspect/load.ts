@@ -31,7 +31,7 @@ interface Situation {
 
 const medianOf = (values: readonly number[]) => values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? 0
 
-/** How many standard deviations the highest of `count` equal things stays within, nearly always. */
+/** By how many standard deviations the highest of `count` equal loads can exceed their mean by chance. */
 const chanceAmong = (count: number) => Math.sqrt(2 * Math.log(count)) + 1.5
 
 /** @param group its members own what they have now */

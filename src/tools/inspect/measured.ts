@@ -6,7 +6,10 @@ import type { LiveGroup } from '../cluster/live-group'
 
 const reportsIn = ({ members }: LiveGroup) => members.flatMap(({ claims }) => claims.load ?? [])
 
-/** By partition, the share of a worker that it needs. One that has just moved is estimated from its weight. */
+/**
+ * The share of a worker that each partition needs. For a partition that has just moved, it is estimated from the
+ * weight.
+ */
 export function sharesOf(group: LiveGroup): ReadonlyMap<string, number> | null {
   const reports = reportsIn(group)
   if (group.weights === 'unknown' || reports.every(({ partitions }) => partitions.length === 0)) return null
@@ -14,7 +17,7 @@ export function sharesOf(group: LiveGroup): ReadonlyMap<string, number> | null {
   return new Map(figures.map(({ topic, id, share }) => [nameOf(topic, id), share]))
 }
 
-/** A report can be weeks old, so only a partition that still lags is named. */
+/** The partitions that need more than one worker. A report can be weeks old, so only those that still lag are named. */
 export const tooBusyIn = (group: LiveGroup): string[] =>
   reportsIn(group)
     .flatMap(({ partitions }) => partitions)

@@ -77,7 +77,10 @@ export function reportOn(group: LiveGroup, evenTopics = true) {
   }
 }
 
-/** Of the members that do not measure, only a leader is told the weights, and those are then its own. */
+/**
+ * Whether the group follows measured weights. A member without that option gets weights in its assignment only if it is
+ * the leader, and the group then follows that member's own weights.
+ */
 const isMeasuredIn = ({ members }: LiveGroup) =>
   members.some(({ claims }) => claims.load) &&
   members.every(({ claims, assignment }) => claims.load || assignment.extension?.weights === undefined)

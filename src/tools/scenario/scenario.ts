@@ -54,7 +54,7 @@ export interface Scenario {
 /** The version that a step deploys, if it is part of a deploy. */
 export const deployTo = (step: Step) => step.map(action => ('to' in action ? action.to : undefined)).find(Boolean)
 
-/** Most steps keep the list of topics, and a deploy of a large group has hundreds of them. */
+/** Caches `partitionsOf()`, because a deploy of a large group has hundreds of steps with the same list of topics. */
 const listed = new WeakMap<readonly Topic[], readonly { topic: string; partition: number; name: string }[]>()
 
 export function partitionsOf(topics: readonly Topic[]) {

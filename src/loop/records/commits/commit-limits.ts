@@ -47,14 +47,20 @@ export class CommitLimits {
     return Boolean(this.queue.latest(state.name)) && !this.allowRecordsOrWake(state)
   }
 
-  /** In kafkajs, each worker waits for its own commit, and the others go on. So each pending partition stands for one. */
+  /**
+   * Whether a worker may go on although a limit is reached. In kafkajs, a pending commit blocks only the worker that
+   * made it. Here workers do not wait, so each partition with a pending commit counts as one blocked worker.
+   */
   private hasWorkerLeft(own: PartitionState | undefined): boolean {
     const { queue, run } = this
     if (queue.stall || (own && queue.latest(own.name))) return false
     return queue.names.filter(name => !run.turns.has(name)).length < run.idleWorkers + (own ? 1 : 0)
   }
 
-  /** Whether any record may reach a limit or make a commit due. Otherwise only time, or a stall of the queue, can. */
+  /**
+   * Whether `eachMessage` has to resolve each record at once, because any record may reach a limit or make a commit
+   * due. Otherwise only the passing of time, or a stall of the queue, can do that.
+   */
   get needEachRecord(): boolean {
     const { service, membership } = this.run
     const commitsAtOnce = membership.handOver === 'leaving' || (service.autoCommitInterval ?? 1) <= 0

@@ -19,7 +19,10 @@ export const failuresToLog = 6
 
 /** A request is overdue when it has taken this much longer than the last one that was accepted. */
 export const overdueMs = 500
-/** kafkajs stops at its next heartbeat, within 3 s. So a single very slow commit must not excuse the next for longer. */
+/**
+ * Caps `usualMs`, or one very slow commit would let the handlers go on for long after the coordinator has fallen
+ * silent. kafkajs stops them at its next heartbeat, within 3 s.
+ */
 const maxUsualMs = 2500
 
 export interface Commit {

@@ -29,7 +29,7 @@ export interface Fetch<Partition> {
   /** The limit for each partition that may have a backlog. */
   readonly batchBytes: number
   readonly waitMs: number
-  /** `rationed` allows no short polls beside it: under a quota they would get through, and leave nothing for this one. */
+  /** No short polls are sent beside a `rationed` Fetch, because they would use up the quota that it needs. */
   readonly kind: 'long' | 'brief' | 'rationed'
 }
 
@@ -50,7 +50,8 @@ export function nextFetch<Partition extends Candidate>(situation: Situation<Part
   const { minBytes } = limits.fetch
   const budget = fetchBudget(situation)
   const { wanted } = budget
-  // A partition that keeps up needs little room. If it made room too, each short pause would cost a whole buffer.
+  // A partition without a backlog needs little room, so it evicts no buffer while that little is left. Otherwise each
+  // short pause would cost the paused partition its whole buffer.
   const lacksRoom = ({ buffer }: Candidate) => buffer.isEmpty && (buffer.mayHaveBacklog || !budget.takesQuiet)
   const needsRoom = budget.isFull && ((hasQuiet && !budget.takesQuiet) || wanted.some(lacksRoom))
   // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
@@ -82,14 +83,14 @@ type Poll<Partition> = Pick<Fetch<Partition>, 'via' | 'due' | 'waitMs' | 'kind'>
   readonly leavesOut: boolean
 }
 
-/** It waits for up to `maxWaitTimeInMs`, but only briefly if other partitions may need its connection soon. */
+/** A long poll waits for up to `maxWaitTimeInMs`, but only briefly if other partitions may need its connection soon. */
 function longPoll<Partition extends Candidate>(
   { limits, busy, time, leftOutAt, pace }: Situation<Partition>,
   { wanted, fetchable }: Budget<Partition>,
   isStarting: boolean,
 ): Poll<Partition> {
-  // The records of a backlog in a short poll would come twice. Its other partitions stay in, so that they are still being
-  // fetched after it has returned.
+  // A backlog that a short poll is fetching is left out, because its records would come twice. That poll's other
+  // partitions are included, so that they are still being fetched after it has returned.
   const due = fetchable.filter(each => !(each.isInFlight && mayHaveBacklog(each)))
   const isRationed = pace.isUnderQuota && wanted.some(mayHaveBacklog)
   const blocksOthers = busy !== null && due.length < wanted.length && limits.fetch.minBytes <= 1
@@ -99,7 +100,7 @@ function longPoll<Partition extends Candidate>(
   return { via: 'main', due, waitMs: Math.min(leftMs, briefMs ?? leftMs), kind, notBefore: 0, leavesOut: false }
 }
 
-/** It fetches the partitions that the waiting long poll lacks. */
+/** A short poll fetches the partitions that the waiting long poll lacks. */
 function shortPoll<Partition extends Candidate>(
   { limits, respondedAt, pace }: Situation<Partition>,
   { wanted, fetchable, isFull }: Budget<Partition>,
@@ -107,7 +108,8 @@ function shortPoll<Partition extends Candidate>(
   const lacking = fetchable.filter(({ isInFlight }) => !isInFlight)
   // A service that sets `minBytes` prefers large batches, and a short wait would return small ones.
   const due = limits.fetch.minBytes <= 1 ? lacking : lacking.filter(mayHaveBacklog)
-  // Without a backlog, this Fetch may block the connection for its whole wait. So a backlog gets a moment to have room.
+  // A Fetch without a backlog may block the connection for its whole wait. So it is delayed briefly, in case a
+  // partition with a backlog gets room in its buffer and can be included.
   const wouldDelayBacklog = !due.some(mayHaveBacklog) && wanted.some(each => hasBacklog(each) || each.resolvesInPart)
   // A backlog that cannot be prefetched has to wait for this connection once its buffer is empty.
   const isPressing = wanted.some(each => each.resolvesInPart || (isFull && hasBacklog(each)))
@@ -122,8 +124,9 @@ function shortPoll<Partition extends Candidate>(
 }
 
 /**
- * A backlog is needed at once. So is a partition without records, or behind backlogs, if a worker is idle. A repeated
- * batch gets a moment, or a handler that resolves nothing would keep the broker busy.
+ * When the Fetch is due, by `now()`. With a backlog, that is at once. With an empty buffer, or a full budget, it is at
+ * once only if a worker is idle. A repeated batch is delayed briefly, or a handler that resolves nothing would keep the
+ * broker busy.
  */
 function neededAt<Partition extends Candidate>(
   { hasQuiet, idleWorkers, respondedAt }: Situation<Partition>,

@@ -82,7 +82,7 @@ export class OpenBatch {
     return true
   }
 
-  /** Returns whether `skip()` had moved on. */
+  /** Updates `startOffset` and `handled` for the messages that `skip()` has passed. Returns whether there were any. */
   catchUp(): boolean {
     if (this.skipped === 0) return false
     this.startOffset = BigInt(this.messages[this.index - 1]!.offset) + 1n

@@ -32,7 +32,7 @@ export class ResolvedRecords {
     this.recent.push(offset)
   }
 
-  /** This is known for each topic, because one handler often treats its topics differently. */
+  /** Whether the handler is a pool. That is remembered per topic, because a handler often treats topics differently. */
   get isPool(): boolean {
     return this.habits.poolTopics.has(this.topic)
   }

@@ -71,7 +71,7 @@ export class Cursor {
     this.records = new FetchBuffer(partition, service)
   }
 
-  /** A running `eachMessage` only counts its records, and works the position out when it is asked for. */
+  /** A running `eachMessage` only counts its records, so it has to update the position before the state is read. */
   private get state(): FetchState {
     this.partition.tellTurn()
     return this.current
