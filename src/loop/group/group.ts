@@ -7,7 +7,7 @@ import { Callbacks } from './callbacks'
 import { Coordinator } from './coordinator'
 import { Partitions } from './partitions'
 
-/** What the service has shown of itself. A restart after a CRASH runs the same code, so this outlasts the run. */
+/** How the service has been seen to behave. A restart after a CRASH runs the same code, so this outlasts the run. */
 export interface Habits {
   /** The topics whose records `eachBatch` has resolved out of order (see `ResolvedRecords`). */
   readonly poolTopics: Set<string>

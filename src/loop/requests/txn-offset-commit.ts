@@ -15,7 +15,7 @@ export function txnOffsetCommit({ member, ...offsets }: TxnOffsets, { Encoder, p
     })
     return new Encoder().writeUVarIntString(topic).writeUVarIntArray(entries).writeUVarInt(noTags)
   })
-  // The first tags of the request and of the response are those of the header, which kafkajs knows in its older form.
+  // kafkajs knows only the older header without tagged fields. So the request and the response begin with those here.
   const body = new Encoder().writeUVarInt(noTags).writeUVarIntString(offsets.transactionalId)
   body.writeUVarIntString(offsets.groupId).writeInt64(offsets.producerId).writeInt16(offsets.producerEpoch)
   body.writeInt32(member!.generation).writeUVarIntString(member!.memberId).writeUVarIntString(member!.instanceId)

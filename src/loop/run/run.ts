@@ -105,7 +105,7 @@ export class Run {
     this.rebalanceEvents.started()
   }
 
-  /** kafkajs needs the topics no more, and would keep them in memory for ever. */
+  /** Takes the topics' metadata out of kafkajs, which no longer needs them and would keep them in memory for ever. */
   private takeMetadata(pool: KafkaJSCluster['brokerPool']): void {
     if (!pool.metadata) return
     this.group.cluster.update(pool.metadata, { mayBeOld: true })

@@ -12,7 +12,10 @@ export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 export class CommittedOffset {
   /** The group's committed offset as far as this member knows; null if there is none. */
   offset: bigint | null = null
-  /** Which came later: a handler's call, or a refusal by `Fence`, after which the service may drop its records. */
+  /**
+   * Whether the partition's latest event was a handler call, or a transaction that `Fence` refused. After a refusal the
+   * service may have dropped its records, so no auto commit may cover them.
+   */
   last: 'delivery' | 'refusal' | null = null
   /** The offset at which reading began, if the group had no committed offset. */
   private initial: bigint | null = null

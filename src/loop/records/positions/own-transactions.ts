@@ -29,7 +29,7 @@ export class OwnTransactions {
     for (const [name, { last, generation, wasAlone }] of this.givenUp) {
       const state = states.get(name)
       // Between two runs, any further round may have given the partition to another member. But a group whose only
-      // member leaves has a generation without members.
+      // member leaves has a generation without members, so a lone member may be two generations on.
       const rounds = wasAlone && round.plan?.members === 1 ? 2 : 1
       const isNext = generation <= round.generation && round.generation <= generation + rounds
       if (state && (isNext || !this.isFirstRound)) this.regained.set(state, last)

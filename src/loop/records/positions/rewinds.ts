@@ -133,7 +133,7 @@ export class Rewinds {
     // that lies beyond the log's end.
     const isCurrent = !commits.isPending(state)
     if (isCurrent) {
-      // What counts is when the lookup was due, because a response that comes late may have been made early.
+      // The lookup is judged by when it was due, because even a late response may predate the transaction's markers.
       const isEarly = state.cursor.rewindDueAt < this.markersDueAt
       if (commits.refreshed(state).awaitsTransaction(committed) && isEarly) {
         state.cursor.rewindNeeded(now() + pollMs)
