@@ -11,7 +11,10 @@ type Send = (request: TxnOffsets) => Promise<unknown>
 export class Fence {
   /** The live consumers of one `Kafka` instance, each with the transaction that it has last passed. */
   readonly loops = new Map<Loop, { id?: string; at?: number }>()
-  /** By group and partition, the last turn before a refusal. Offsets are left out until a later turn gets that far. */
+  /**
+   * By group and partition, the last turn before a refusal. The partition's offsets are left out of transactions until
+   * a later turn has reached them, because they may cover records that the service has dropped.
+   */
   private readonly refused = new Map<string, number>()
   private readonly firstRefusals = new WeakMap<object, number>()
 
@@ -57,7 +60,7 @@ export class Fence {
       const { generation } = member
       const late = lateCall(loop, names)
       if (late && !this.firstRefusals.has(late)) this.firstRefusals.set(late, now())
-      // A call that retries until it succeeds would keep its worker for ever.
+      // The refusals end after a session timeout, or a call that retries until it succeeds would keep its worker for ever.
       if (late && now() - this.firstRefusals.get(late)! > membership.config.sessionTimeout) break
       if (late || generation < 0 || !memberId || member.memberId !== memberId || now() >= deadline) return 'refused'
       if ((await send({ ...request, member })) !== 'refused') return 'accepted'
@@ -78,7 +81,10 @@ export class Fence {
   }
 }
 
-/** The handler call that began before the member dropped out, unless these partitions are only those of later calls. */
+/**
+ * Finds a handler call that began before the member dropped out, and may be the sender of these offsets. It is not the
+ * sender if its own partition is missing from `names`, and a later call has had records of one of them.
+ */
 function lateCall({ run: { turns, partitions } }: Loop, names: string[]) {
   const late = [...turns.values()].filter(({ state }) => state.partition.phase === 'gone')
   return late.find(({ state }) => names.includes(state.name) || !names.some(n => partitions.get(n)?.committed.last))
