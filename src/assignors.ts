@@ -59,6 +59,7 @@ export interface Assignor {
    * It resolves when the rebalance has ended, with this member's report of each round, as `onRebalance` gets them. A
    * member that neither leads nor gives a partition up cannot see that another still waits for a handler, and resolves
    * once the group has been stable for 2 s. Do not await it in a handler or a callback, for which the rebalance may wait.
+   * It has no timeout, so it also waits while the coordinator is down.
    *
    * Rejects with a StickyAssignorError: of code STICKY_ERR_NOT_RUNNING if the consumer is not running or stops
    * meanwhile, and of code STICKY_ERR_KAFKAJS_LOOP if kafkajs' own loop runs it.
@@ -104,6 +105,35 @@ type NeedsLoop = 'valid options; partition callbacks need cooperativeStickyAssig
  *   assignor has a partition callback, `run()` rejects instead. This assignor counts as custom too if you replace its
  *   `assign()` or `protocol()`.
  *
+ * docs/guarantees.md has the main differences from kafkajs' loop. These are the finer points:
+ * - `commitOffsets()` commits nothing before the consumer has joined. It works during `disconnect()`, and rejects
+ *   afterwards. If you commit an earlier offset, it stands until the partition's next record is auto-committed.
+ * - With `fromBeginning: false`, a commit without metadata of yours gets some that begins with `kafkajs-sticky-assignor`.
+ * - `seek()` to -2 always leads to the beginning. -1 leads to the end only with `autoCommit` and `fromBeginning: false`,
+ *   so seek to `high` from `fetchTopicOffsets()` instead. A handler that seeks back to its record does not commit it.
+ * - `resume()` throws while the consumer restarts after a CRASH.
+ * - If an `eachBatch` returns because `isRunning()`, `isStale()` or `heartbeat()` told it to stop, its unresolved records
+ *   come again. A handler that has ever resolved out of order then goes on at its first unresolved record.
+ * - Each running `eachBatch` holds a decoded batch, and one more is decoded ahead. Decoded records take far more memory
+ *   than `maxBytes` counts, above all compressed ones. With a high `partitionsConsumedConcurrently`, batches are smaller.
+ * - Records wait after their fetch, so `offsetLag()` can be outdated. Do not wait for a lag of 0 in a shutdown.
+ * - `eachMessage` gets a long batch in parts, each with its own batch events. Count records with END_BATCH_PROCESS.
+ * - An async GROUP_JOIN listener has to call `uncommittedOffsets()` before its first `await`. Once such a listener has
+ *   called `resume()`, every rebalance during a pause brings REBALANCING and GROUP_JOIN at once.
+ * - `heartbeatInterval` spaces the HEARTBEAT events, and a higher `maxWaitTimeInMs` delays noticing a dead broker.
+ * - A silent socket is replaced after about 5 s, but REQUEST_TIMEOUT comes only after `requestTimeout`. A response that
+ *   is still arriving does not time out while 64 kB come in each `requestTimeout`.
+ * - A denied permission crashes the consumer after 10 s. A missing codec or a damaged batch crashes it at once, with a
+ *   `KafkaJSNonRetriableError` whose `cause` is the original error. CORRUPT_MESSAGE is first retried like a handler.
+ * - If retention has deleted the next record, reading goes on at the oldest one. After a truncation of the log, it goes
+ *   on at the first new record.
+ * - `disconnect()` does not cancel a start, but `handOver()` does. `stop()` or `disconnect()` after a CRASH ends kafkajs'
+ *   restart. To replace a crashed consumer yourself, set `restartOnFailure: async () => false`.
+ * - A SASL token provider runs for each new socket. It gets `authenticationTimeout`, but at least 10 s, and is then
+ *   called again.
+ * - Codecs, `AsyncLocalStorage`, OpenTelemetry's kafkajs instrumentation and fake timers work as with stock kafkajs. With
+ *   `jest.mock('kafkajs')` the consumer never joins, so `handOver()` resolves at once and `status().ready` stays false.
+ *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
 export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'cooperative-sticky')
@@ -114,6 +144,9 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
  * rebalance has ended. The wire format is Java's, so other clients can share the group.
  *
  * By default this is a plain assigner: kafkajs keeps its own group membership and consume loop (see `keepKafkaJSLoop`).
+ * Partitions start as with kafkajs, but two kinds skip fewer records, in topics that you commit. A consumer that was
+ * running when partitions were added reads them from their beginning. A partition without a commit keeps its position
+ * while it stays with its consumer.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */

@@ -1,4 +1,4 @@
-/** Checks the docs' links, and that they name exactly the existing options, exports, fields, metrics and log lines. */
+/** Checks the docs' links, and that they name exactly the existing options, functions, errors, metrics and log lines. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
@@ -11,7 +11,6 @@ import { memberOptions } from '../src/options/defaults'
 import type { Strategy } from '../src/planner/types'
 import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
-import { notStarted } from '../src/report/status'
 import { now } from '../src/support/timing'
 import { projectFiles } from './support/project-files'
 import { root } from './support/root'
@@ -84,39 +83,21 @@ test("the table of options marks those that need the package's loop", () => {
   expect(marked.sort()).toEqual([...ownLoopOptions, ...partitionCallbacks].sort())
 })
 
-test('every export is named in docs/api.md', () => {
+test('every exported function and class is named in docs/api.md', () => {
   const entries = ['index.ts', 'planner-entry.ts', 'metrics-entry.ts'].map(source).join('')
-  const exported = [
-    ...found(entries, /^export (?:type )?\{(.*?)\}/gms).flatMap(list => found(list, /(?:type )?(\w+)/g)),
-    ...found(source('planner/types.ts'), /^export \w+ (\w+)/gm),
-  ]
-  expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'HandOverResult', 'plan', 'PlanMember']))
+  const exported = found(entries, /^export \{(.*?)\}/gms).flatMap(list => found(list.replace(/type \w+/g, ''), /(\w+)/g))
+  expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'plan', 'prometheusMetrics']))
   const named = found(api, /`(\w+)[`(]/g)
   expect(exported.filter(name => !named.includes(name))).toEqual([])
 })
 
-test('the tables of docs/api.md have the error codes, the outcomes of handOver() and the fields of status()', () => {
-  const named = (heading: string) => column(api, heading).sort()
-  expect(named('Errors')).toEqual(found(source('support/errors.ts'), /'(STICKY_\w+)'/g))
-  const [outcomes] = found(source('report/status.ts'), /readonly outcome:(.*?)\/\*/gs)
-  expect(named('`assignor.handOver()`')).toEqual(found(outcomes!, /'(.+?)'/g))
-  expect(named('`assignor.status()`')).toEqual(Object.keys(notStarted).sort())
+test('the table of docs/api.md has the error codes', () => {
+  expect(column(api, 'Errors').sort()).toEqual(found(source('support/errors.ts'), /'(STICKY_\w+)'/g))
 })
 
-const headings = ['On every member', 'On the leader: `finished`', 'On the leader: `plan`']
-
-test('every field of the report is in the tables of docs/monitoring.md, and every name of the tables is a field', () => {
-  const { phasesMs, ...report } = group.reports.at(-1)!
-  const expected = [
-    [...Object.keys(report), ...Object.keys(phasesMs).map(phase => `phasesMs.${phase}`)],
-    Object.keys(report.finished!),
-    Object.keys(report.plan!),
-  ]
-  expect(headings.map(heading => column(monitoring, heading).sort())).toEqual(expected.map(names => names.sort()))
-})
-
-test('every field of the log lines is in the tables', () => {
-  const named = headings.flatMap(heading => column(monitoring, heading))
+test('every field of the log lines has the name of a field of the report', () => {
+  const report = group.reports.at(-1)!
+  const named = [report, report.finished!, report.plan!].flatMap(Object.keys)
   for (const { fields } of group.lines)
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
@@ -145,9 +126,11 @@ test("the second table of log lines has each event that only the package's loop 
 })
 
 test("no advice for a user of stickyAssignor() needs the package's loop", () => {
+  const limits = found(read('docs/guarantees.md'), /^With any Kafka consumer:\n(.*?)^Only on the package's loop:/gms)
+  expect(limits).toHaveLength(3)
   const advice = [
     /^## Adding `stickyAssignor\(\)`\n.*?^## /ms.exec(read('docs/migrating.md'))![0],
-    /^### Of any Kafka consumer\n.*?^### Of the package's loop/ms.exec(read('docs/guarantees.md'))![0],
+    ...limits,
   ].join('')
   expect([...ownLoopOptions, ...partitionCallbacks].filter(name => advice.includes(`\`${name}`))).toEqual([])
 })

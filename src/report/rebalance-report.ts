@@ -88,6 +88,7 @@ export interface FinishedRebalance {
   readonly handedOver: readonly string[]
   /** The number of partitions that got a new owner in this round. A partition's first assignment does not count. */
   readonly moved: number
+  /** The number of partitions that have stayed with their owner. */
   readonly kept: number
   /**
    * The lowest `moved` with which any assignment could have balanced the group equally well. It shows what `range` and
@@ -119,6 +120,7 @@ export interface FinishedRebalance {
    * because two members reported the same partition. Covers all rounds of the rebalance.
    */
   readonly rejectedClaims: readonly RejectedClaims[]
+  /** True if the assignment could not be computed, so that the leader has assigned the partitions round robin. */
   readonly planFailed: boolean
 }
 

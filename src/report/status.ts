@@ -33,11 +33,15 @@ export interface ConsumerStatus {
   /**
    * By topic and partition id, the offsets from the consumer's position to the end of what it may read. Commits do not
    * matter. That end is at most a minute old, or else the lag is null. With a plain assigner there are no entries.
+   *
+   * Fetch responses tell the end. For a partition that is paused or has a full buffer, the consumer sends a ListOffsets
+   * about every 45 s instead. If it fetches from a follower, the lag leaves out what that replica has yet to copy.
    */
   readonly lag: Record<string, Record<number, number | null>>
   /**
-   * If the consumer's lag has grown for five minutes, the partitions in which it has. Only those count that have finished
-   * records in each of these minutes. With a plain assigner there are none.
+   * The partitions whose lag has grown, if the consumer's whole lag has grown for five minutes, by over 5 % of what it
+   * has handled meanwhile. A partition counts only if it has finished records in each of these minutes. With a plain
+   * assigner there are none.
    */
   readonly fallingBehind: PartitionsByTopic
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
@@ -51,7 +55,7 @@ export interface ConsumerStatus {
   readonly stalledMs: number
   /**
    * True while brokers refuse the credentials for new connections. The consumer may still read on its open ones, until
-   * a broker restarts. With a plain assigner it is always false.
+   * a broker restarts, or makes them sign in again (`connections.max.reauth.ms`). With a plain assigner it is always false.
    */
   readonly credentialsRefused: boolean
   /**
