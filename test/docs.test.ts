@@ -85,7 +85,9 @@ test("the table of options marks those that need the package's loop", () => {
 
 test('every exported function and class is named in docs/api.md', () => {
   const entries = ['index.ts', 'planner-entry.ts', 'metrics-entry.ts'].map(source).join('')
-  const exported = found(entries, /^export \{(.*?)\}/gms).flatMap(list => found(list.replace(/type \w+/g, ''), /(\w+)/g))
+  const exported = found(entries, /^export \{(.*?)\}/gms).flatMap(list =>
+    found(list.replace(/type \w+/g, ''), /(\w+)/g),
+  )
   expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'plan', 'prometheusMetrics']))
   const named = found(api, /`(\w+)[`(]/g)
   expect(exported.filter(name => !named.includes(name))).toEqual([])
@@ -128,10 +130,7 @@ test("the second table of log lines has each event that only the package's loop 
 test("no advice for a user of stickyAssignor() needs the package's loop", () => {
   const limits = found(read('docs/guarantees.md'), /^With any Kafka consumer:\n(.*?)^Only on the package's loop:/gms)
   expect(limits).toHaveLength(3)
-  const advice = [
-    /^## Adding `stickyAssignor\(\)`\n.*?^## /ms.exec(read('docs/migrating.md'))![0],
-    ...limits,
-  ].join('')
+  const advice = [/^## Adding `stickyAssignor\(\)`\n.*?^## /ms.exec(read('docs/migrating.md'))![0], ...limits].join('')
   expect([...ownLoopOptions, ...partitionCallbacks].filter(name => advice.includes(`\`${name}`))).toEqual([])
 })
 

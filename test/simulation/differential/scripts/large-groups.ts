@@ -1,4 +1,4 @@
-// The size of a group's record in __consumer_offsets, as docs/migrating.md#what-your-cluster-needs gives it.
+// The size of a group's record in __consumer_offsets, as docs/migrating.md#large-groups gives it.
 import { below, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
