@@ -4,7 +4,7 @@
 // A batch that always fails ends the process at each start. So skip invalid orders, lower MESSAGES_PER_SEND if a send()
 // can exceed max.message.bytes, and lower maxBytesPerPartition if a batch can outlast transactionTimeout.
 // A batch without any output needs no transaction, and shows as lag until the next one commits past it.
-// Log lines about CONCURRENT_TRANSACTIONS are harmless.
+// kafkajs' log lines about "another concurrent operation on the same transaction" are harmless, because it retries.
 import { hostname } from 'node:os'
 import {
   type EachBatchPayload,

@@ -18,6 +18,8 @@ groups:
           summary: The lag of a consumer of {{ $labels.group_id }} keeps growing
       - alert: ConsumerCredentialsRefused
         # The consumer may still read on its open connections, but ends when a broker restarts.
+        # With connections.max.reauth.ms it can end before this rule fires, so also alert on the log event
+        # authentication-failed.
         expr: max by (group_id) (kafka_consumer_credentials_refused) > 0
         for: 10m
         labels: { severity: warning }
