@@ -17,6 +17,9 @@ export class OpenBatch {
   private messages: Batch['messages'] = []
   private index = 0
   private skipped = 0
+  /** The offsets of `next` and of the message before it, noted before a handler can change them. */
+  private nextOffset = ''
+  private lastOffset = ''
 
   private constructor(
     /** The slices after the current one. */
@@ -64,12 +67,12 @@ export class OpenBatch {
 
   /** The offset after `next`. */
   get afterNext(): bigint {
-    return BigInt(this.next!.offset) + 1n
+    return BigInt(this.nextOffset) + 1n
   }
 
   /** Moves past `next`. `startOffset` is the offset after that message. */
   advance(startOffset: bigint): void {
-    this.index++
+    this.goTo(this.index + 1)
     this.handled++
     this.startOffset = startOffset
   }
@@ -77,7 +80,8 @@ export class OpenBatch {
   /** Moves past `next`, unless it ends its slice. That leaves `startOffset` behind until `catchUp()`. */
   skip(): boolean {
     if (this.index + 1 >= this.messages.length) return false
-    this.index++
+    this.lastOffset = this.nextOffset
+    this.goTo(this.index + 1)
     this.skipped++
     return true
   }
@@ -85,7 +89,7 @@ export class OpenBatch {
   /** Updates `startOffset` and `handled` for the messages that `skip()` has passed. Returns whether there were any. */
   catchUp(): boolean {
     if (this.skipped === 0) return false
-    this.startOffset = BigInt(this.messages[this.index - 1]!.offset) + 1n
+    this.startOffset = BigInt(this.lastOffset) + 1n
     this.handled += this.skipped
     this.skipped = 0
     return true
@@ -95,8 +99,13 @@ export class OpenBatch {
   async decodeNext(): Promise<void> {
     while (this.needsSlice) {
       this.messages = (await this.slices[0]!.decode()).messages
-      this.index = 0
+      this.goTo(0)
       this.slices.shift()!.forget()
     }
+  }
+
+  private goTo(index: number): void {
+    this.index = index
+    this.nextOffset = this.next?.offset ?? ''
   }
 }

@@ -88,8 +88,10 @@ export class HandlerTurn implements Turn {
       deliver()
     }
     while (open.next && this.mayContinueOrWake()) {
-      // The turn's first record is resolved in full, because that makes `Commits` look at the partition.
+      // Before the turn's first record has ended, the position need not be at the batch's start.
       const mayCount = next > 0n && this.progressAt < endsAt && !commits.limits.needEachRecord
+      // Counted records do not tell `Commits` of the partition, and another worker's commit may have made it forget.
+      if (mayCount) commits.resolve(state, open.startOffset)
       deliver()
       if (mayCount) partition.endUnchecked = endUnchecked
       try {
