@@ -40,6 +40,8 @@ export interface Assignor {
    * the consumer with `consumer.disconnect()`, and only then close anything that the handlers use, or exit. Do not add a
    * second signal listener for it. docs/frameworks.md shows the right place in NestJS, terminus and Fastify.
    *
+   * With nodemon, pass `--signal SIGTERM`. Otherwise your shutdown does not run, and each restart counts as a crash.
+   *
    * It resolves at once with a plain assigner, or if the assignor has no `version`. A consumer without partitions, as
    * during `run()`, leaves its group instead of waiting. `stop()` and `disconnect()` end the wait. A second call has
    * the same result. If several consumers use this assignor, all of them wait.
@@ -131,8 +133,53 @@ type NeedsLoop = 'valid options; partition callbacks need cooperativeStickyAssig
  *   restart. To replace a crashed consumer yourself, set `restartOnFailure: async () => false`.
  * - A SASL token provider runs for each new socket. It gets `authenticationTimeout`, but at least 10 s, and is then
  *   called again.
+ * - `run()` waits up to 2 s for the first partitions, and up to 15 s for `onPartitionsAssigned`. Then it resolves
+ *   anyway, and the consumer goes on in the background.
+ * - After a record has failed twice and then passed, each retry of the next record waits `maxWaitTimeInMs` on top of
+ *   kafkajs' back-off. That keeps a handler that skips failing records from skipping many in an outage, but a run of
+ *   invalid records can pass more slowly than with kafkajs.
+ * - A handler that often pauses and seeks back, as for a delay topic, fetches the same records more often than with
+ *   kafkajs. That concerns `eachBatch`, and also `eachMessage` if the producer writes large batches.
+ * - Slow commits cost throughput. No record starts while a commit is taking 500 ms longer than the previous one did, so
+ *   that a pod that is cut off repeats few. If each fifth commit takes 2 s, the consumer can handle a tenth fewer
+ *   records than kafkajs, or a quarter fewer with a `heartbeatInterval` of 15 s.
+ * - Under a broker's `consumer_byte_rate` quota, a backlog is read at the rate of kafkajs, and no faster.
  * - Codecs, `AsyncLocalStorage`, OpenTelemetry's kafkajs instrumentation and fake timers work as with stock kafkajs. With
  *   `jest.mock('kafkajs')` the consumer never joins, so `handOver()` resolves at once and `status().ready` stays false.
+ *
+ * If you listen to REBALANCING or GROUP_JOIN, and have not set `serviceKeepsUncommittedRecords`:
+ * - The events wait for the running handlers. After 3 s, their `heartbeat()` rejects, to tell them to stop.
+ * - GROUP_JOIN waits only for the commits that are pending when the listeners of REBALANCING return. So it does not
+ *   wait for a second commit that a listener begins later, nor once commits have been refused for 5 s.
+ * - Handlers then wait 300 ms, so that an async GROUP_JOIN listener can commit or seek.
+ * - Uncommitted records do not come again with `fromBeginning: false` in a partition that still has no commit 60 s
+ *   after its assignment, because a service that never commits would get all its records again.
+ *
+ * The events also come if the pod's member id or role as leader has changed, or it was cut off for `sessionTimeout`.
+ *
+ * A transaction is not fenced (docs/guarantees.md#transactions) in these cases:
+ * - Producer and consumer come from different `Kafka` instances, or the consumer has stopped.
+ * - You have recently committed records outside a transaction, for example through `autoCommit`.
+ * - The partition has no commit yet, and you have `fromBeginning: false`. After a refusal, its next owner would start
+ *   at the end, and skip the records.
+ * - One handler call is still retrying `sendOffsets()` a whole `sessionTimeout` after its first refusal. Refusing it
+ *   for ever would stall the pod.
+ *
+ * Besides the known limits of docs/guarantees.md, records repeat in these rare cases:
+ * - An `eachBatch` resolves records out of order, and does not resolve each one. A stop then repeats its batch, because
+ *   the handler seems to have left records behind.
+ * - You call `heartbeat()` between a transaction's `commit()` and `resolveOffset()`. If it rejects, the committed batch
+ *   is unresolved, and comes again. Resolve first.
+ * - A transaction spans several handler calls, and is open when its partition moves. Commit it in
+ *   `onPartitionsRevoked`, with offsets that you have noted yourself, and abort it in `onPartitionsLost`.
+ * - A GROUP_JOIN listener pauses, looks up offsets for over 5 s, seeks and resumes. If the next GROUP_JOIN comes
+ *   meanwhile, the first call resumes the partition before the second has sought. Move that work to
+ *   `onPartitionsAssigned`.
+ * - Two processes have the same `groupInstanceId`. Both read the same partitions until the older one crashes.
+ *
+ * Clients with Kafka's new consumer protocol (KIP-848) can join the group. Kafka refuses the first of them while the
+ * group uses `weights`, is in a deploy, or has a topic that has just grown. In the last case, wait 15 minutes, and then
+ * cause a rebalance by adding a pod.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
