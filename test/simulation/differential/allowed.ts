@@ -190,4 +190,10 @@ export const worseThanStock: Admitted[] = [
 ]
 
 /** Those that are worse off than with the last release, on purpose. A release empties this list. */
-export const worseThanRelease: Admitted[] = []
+export const worseThanRelease: Admitted[] = [
+  {
+    name: 'a round that changes nothing brings no GROUP_JOIN to empty a paused queue, so a stop has more of it to write',
+    ceilings: { stopMs: [2.4, 1000] },
+    needs: { defers: ['queue'], commits: ['store'] },
+  },
+]
