@@ -17,6 +17,8 @@ export class Broker extends Server {
   backAt = 0
   /** If true, the controller has declared this broker dead, so Metadata responses no longer list it. */
   fenced = false
+  /** True while it leads whatever its own `image` says, like a broker that has just woken from a freeze. */
+  trustsItsImage = false
   /** Until this virtual time the broker's Metadata responses list no topics, as if it had just started. */
   emptyMetadataUntil = 0
   /** The event that ends a clean shutdown. */

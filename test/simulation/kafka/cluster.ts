@@ -130,7 +130,7 @@ export class Cluster {
     const leader = broker.image.topics.get(topic)?.[id]
     const partition = this.partition(topic, id)
     if (leader === undefined || !partition) return errors.unknownTopicOrPartition
-    return leader === broker.id && partition.leader === broker.id ? 0 : errors.notLeader
+    return leader === broker.id && (partition.leader === broker.id || broker.trustsItsImage) ? 0 : errors.notLeader
   }
 
   /** The error code with which `broker` rejects a request that names another leader epoch than its own (KIP-320). */

@@ -63,7 +63,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     const latest = request.readCommitted ? 'stable' : 'end'
     const topics = mapPartitions(request.topics, (topic, { partition, timestamp }) => {
       const error = cluster.leaderError(broker, topic, partition)
-      const offset = error ? -1 : cluster.partition(topic, partition)![timestamp === -1 ? latest : 'start']
+      const log = cluster.partition(topic, partition)!
+      const offset = error ? -1 : Math.min(log[timestamp === -1 ? latest : 'start'], cluster.endAt(log, broker.id))
       return { partition, error, timestamp: -1, offset, ...(timestamp === -1 && cluster.distortLatest) }
     })
     respond({ topics })

@@ -160,10 +160,11 @@ export class OffsetLookups {
     const epochEnds = await validation.fetchEpochEnds(leader, states, listed)
     const nextEpochEnds = await validation.fetchNextEpochEnds(leader, states, listed, epochEnds)
     const recreated = await validation.findRecreated(leader, states, listed)
+    const replaced = await validation.findReplaced(leader, states, listed)
     return (state: PartitionState) => {
       if (state.cursor.lookup === 'end') this.starts.logEndFound(state, known(offsetOf(logEnds, state)))
       else if (state.cursor.awaitsValidation)
-        validation.validate(state, { ...listed, epochEnds, nextEpochEnds, recreated })
+        validation.validate(state, { ...listed, epochEnds, nextEpochEnds, recreated, replaced })
       else this.starts.resetAnswered(state, end => offsetOf(end === 'earliest' ? logStarts : logEnds, state))
     }
   }

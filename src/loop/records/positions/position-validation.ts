@@ -32,6 +32,7 @@ interface LeaderResponses extends ListedOffsets {
   readonly epochEnds: OffsetResults
   readonly nextEpochEnds: OffsetResults
   readonly recreated: ReadonlySet<PartitionState>
+  readonly replaced: ReadonlySet<PartitionState>
 }
 
 /**
@@ -39,7 +40,8 @@ interface LeaderResponses extends ListedOffsets {
  * been truncated in an unclean leader election, shortened by retention, or replaced by that of a recreated topic.
  *
  * A validation is due after OFFSET_OUT_OF_RANGE, or when `KnownLog` suspects a change. `OffsetLookups` then sends
- * ListOffsets, and calls `fetchEpochEnds()`, `fetchNextEpochEnds()`, `findRecreated()` and `validate()`, in that order.
+ * ListOffsets, and calls `fetchEpochEnds()`, `fetchNextEpochEnds()`, `findRecreated()`, `findReplaced()` and
+ * `validate()`, in that order.
  */
 export class PositionValidation {
   private epochEndsMs = epochEndsMs.usual
@@ -91,16 +93,10 @@ export class PositionValidation {
     const confirmed = suspects.filter(({ name }) => ends.get(name)?.offset === '-1' && !ends.get(name)!.errorCode)
     if (confirmed.length === 0) return new Set<PartitionState>()
     const topics = byTopic(confirmed, ({ partition }) => ({ partition: partition.id }))
-    const [{ topicMetadata }, offsets] = await Promise.all([
-      coordinator.send(broker => broker.metadata(topics.map(({ topic }) => topic))),
+    const [leaderships, offsets] = await Promise.all([
+      this.leadershipsAtCoordinator(confirmed),
       coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics })).then(byName),
     ])
-    const leaderships = byName({
-      responses: topicMetadata.map(({ topic, partitionMetadata }) => ({
-        topic,
-        partitions: partitionMetadata.map(each => ({ ...each, partition: each.partitionId })),
-      })),
-    })
     const isRecreated = ({ name, log, committed }: PartitionState) => {
       const [epoch, current, offset] = [epochs.get(log)!, leaderships.get(name), offsets.get(name)]
       if (current?.leader !== leader.nodeId || current.leaderEpoch !== epoch) return false
@@ -110,11 +106,44 @@ export class PositionValidation {
   }
 
   /**
+   * Finds the partitions whose log only seems too short, because `leader` has been replaced. A broker that wakes from a
+   * freeze answers as the leader for a moment, without the records that its successor has taken. So the coordinator is asked.
+   */
+  async findReplaced(leader: Address, states: readonly PartitionState[], { highWatermarks }: ListedOffsets) {
+    const suspects = states.filter(({ name, cursor }) => {
+      const end = highWatermarks.get(name)
+      return cursor.lookup === 'range' && !errorOf(end) && cursor.isPast(BigInt(end!.offset))
+    })
+    if (suspects.length === 0) return new Set<PartitionState>()
+    const leaderships = await this.leadershipsAtCoordinator(suspects)
+    const isReplaced = ({ name, topic, partition }: PartitionState) => {
+      const [current, own] = [leaderships.get(name), this.run.cluster.partitions(topic)[partition.id]]
+      // With an older epoch than the member's own, it is the coordinator that is out of date.
+      return (
+        current && current.leader !== leader.nodeId && (current.leaderEpoch ?? -1) >= Math.max(0, own?.leaderEpoch ?? 0)
+      )
+    }
+    return new Set(suspects.filter(isReplaced))
+  }
+
+  private async leadershipsAtCoordinator(states: readonly PartitionState[]) {
+    const topics = [...new Set(states.map(({ topic }) => topic))]
+    const { topicMetadata } = await this.run.coordinator.send(broker => broker.metadata(topics))
+    return byName({
+      responses: topicMetadata.map(({ topic, partitionMetadata }) => ({
+        topic,
+        partitions: partitionMetadata.map(each => ({ ...each, partition: each.partitionId })),
+      })),
+    })
+  }
+
+  /**
    * Brings the buffer, the position and the committed offset in line with the log that the leader has just reported.
    * OFFSET_OUT_OF_RANGE alone does not move the position, because a lagging replica returns that error for valid
    * offsets too. Throws if the responses lack an offset that is needed.
    */
   validate(state: PartitionState, responses: LeaderResponses): void {
+    if (responses.replaced.has(state)) throw retriableError('The broker no longer leads the partition')
     const bounds = this.boundsOf(state, responses)
     const { service } = this.run
     const { cursor, partition, log } = state

@@ -91,7 +91,8 @@ function fakeBroker() {
       requests.push({ ...body, api, ids, respond, throttle, fail })
     })
   const apis = ['fetch', 'offsetCommit', 'offsetFetch', 'listOffsets', 'offsetForLeaderEpoch']
-  const broker = Object.fromEntries(apis.map(api => [api, handle(api)]))
+  const metadata = async () => ({ topicMetadata: [] })
+  const broker = { metadata, ...Object.fromEntries(apis.map(api => [api, handle(api)])) }
   return { requests, send: (request: (broker: object, mayWait: boolean) => unknown) => request(broker, true) }
 }
 

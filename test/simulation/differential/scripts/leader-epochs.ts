@@ -67,7 +67,37 @@ const staleMetadata: Script = async testbed => {
   sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
 }
 
+/**
+ * The group has committed two records that the partition's former leader lacks. That broker has been frozen, and for 3 s
+ * does not know of the election. Nor does the pod, which then gets the partition.
+ */
+const replacedLeader: Script = async testbed => {
+  const sim = testbed({ brokers: 3, records: 10 })
+  const { cluster } = sim
+  const partition = sim.partition()
+  const former = cluster.broker((cluster.coordinator % 3) + 1)
+  cluster.moveLeader(partition, former.id)
+  sim.commit(0, 10)
+  await sleep(1000)
+  async function onPartitionsAssigned() {
+    const { image } = former
+    Object.assign(former, { trustsItsImage: true, image: { ...image, version: Number.POSITIVE_INFINITY } })
+    partition.stuckAt.set(former.id, 8)
+    cluster.moveLeader(partition, cluster.coordinator)
+    await sleep(500)
+    setTimeout(() => {
+      Object.assign(former, { trustsItsImage: false, image })
+      cluster.publish()
+    }, 3000)
+  }
+  await sim.start({}, { assignor: { onPartitionsAssigned } })
+  await sleep(10_000).then(() => sim.send())
+  await sleep(10_000)
+  sim.expect({ offsets: [10], committed: [11], crashes: 0 })
+}
+
 export default {
+  'epochs: a leader that does not know that it was replaced resets no offset': withoutStock(replacedLeader),
   'epochs: a demoted leader that no longer replicates is left at once': demotedLeader(20_000),
   'epochs: a leader that is demoted right after the start is left too': demotedLeader(10),
   'epochs: a series of elections delays records only briefly': elections(1),
