@@ -50,10 +50,14 @@ test('they end their lag without a deploy, and again after the tenants have move
   try {
     await producer.connect()
     for (const { consumer } of pods) {
+      // Timers fire late on a busy machine. The next record makes up for that, or the pods would have more load.
+      let lateMs = 0
       await consumer.subscribe({ topic, fromBeginning: true })
       await consumer.run({
         async eachMessage({ partition, message }) {
-          await sleep(Number(message.value))
+          const endsAt = Date.now() + Number(message.value) - lateMs
+          await sleep(Math.max(0, endsAt - Date.now()))
+          lateMs = Date.now() - endsAt
           handled.push(`${partition}@${message.offset}`)
         },
       })
@@ -67,7 +71,8 @@ test('they end their lag without a deploy, and again after the tenants have move
         () => lagMs() > 20_000 && pod.assignor.status().busyShare > 0.8,
         minutes(5),
       )
-      await until('that the lag has ended', () => lagMs() < 3000, minutes(12))
+      // It can take two rounds, five minutes apart, and then the backlog has to be worked off: 11 minutes at best.
+      await until('that the lag has ended', () => lagMs() < 3000, minutes(15))
       expect(pods.map(({ owned }) => owned().filter(id => slow.includes(id)).length).sort()).toEqual([0, 1, 1])
     }
     isSending = false
@@ -79,4 +84,4 @@ test('they end their lag without a deploy, and again after the tenants have move
     isSending = false
     await Promise.all([producer, ...pods.map(({ consumer }) => consumer)].map(client => client.disconnect()))
   }
-}, 2_100_000)
+}, 2_460_000)
