@@ -1,27 +1,17 @@
 // Known costs of the package's loop. Each script holds one to its ceiling in `allowed.ts`.
 import type { RunOptions, Service } from '../../driver/service'
 import { costs } from '../allowed'
+import { countFetchedBytes } from '../fetched-bytes'
 import { at, atLeast, atMost, fail, sleep, sum } from '../helpers'
 import { startPod, stop } from '../pods'
 import type { Script, Scripts } from '../script'
 import { rowsOf, withDatabase } from '../stores'
 import type { Testbed } from '../testbed'
 
-/** Returns a function that tells how many kB of records the brokers have sent. */
-function countFetched({ cluster }: Testbed) {
-  let bytes = 0
-  cluster.onExchange = ({ api, response }) => {
-    if (api === 'Fetch')
-      for (const { partitions = [] } of response?.topics ?? [])
-        bytes += sum(partitions.map(each => each.records?.length ?? 0))
-  }
-  return () => Math.round(bytes / 1024)
-}
-
 /** Each record waits for 30 s, by a pause and a seek. A batch has the 400 records that arrive in that time. */
 const delayTopic: Script = async testbed => {
   const sim = testbed({ partitions: 1 })
-  const fetchedKb = countFetched(sim)
+  const fetched = countFetchedBytes(sim)
   const run = ({ consumer }: Service): RunOptions => ({
     eachBatchAutoResolve: false,
     eachBatch({ batch, resolveOffset, pause }) {
@@ -39,13 +29,13 @@ const delayTopic: Script = async testbed => {
   const end = sim.stream(500, 7, 100)
   await sleep(120_000).then(end)
   await sim.until(() => sim.committed[0] === sim.sent)
-  sim.check('fetchedKb', fetchedKb(), atMost(costs.delayTopicBytes))
+  sim.check('fetchedBytes', fetched.bytes, atMost(costs.delayTopicBytes))
 }
 
 /** Each partition is paused while its queue is worked off. The others' backlogs take the room of its next records. */
 const pausedQueues: Script = async testbed => {
   const sim = testbed({ partitions: 24 })
-  const fetchedKb = countFetched(sim)
+  const fetched = countFetchedBytes(sim)
   sim.fill(20, { batches: 15, size: 500 })
   const run = ({ consumer }: Service): RunOptions => ({
     autoCommit: false,
@@ -58,7 +48,7 @@ const pausedQueues: Script = async testbed => {
   })
   await startPod(sim, run, { fromBeginning: true, maxBytesPerPartition: 32_768, maxBytes: 100_000 })
   await sim.until(() => sum(sim.committed) === sim.sent, 300_000)
-  sim.check('fetchedKb', fetchedKb(), atMost(costs.pausedQueueBytes))
+  sim.check('fetchedBytes', fetched.bytes, atMost(costs.pausedQueueBytes))
 }
 
 /** Starts a service that gives up on a record at its third failure. Returns the records that it has given up. */

@@ -1,7 +1,8 @@
 // One run of a random service. It has a backlog, and a minute of traffic in which its events happen. Then the group
 // may catch up, and stops.
 import { Callbacks } from '../../driver/callbacks'
-import { range, sleep, sum, topic } from '../helpers'
+import { fetchedBytesOf } from '../fetched-bytes'
+import { range, sleep, topic } from '../helpers'
 import type { Finding } from '../script'
 import type { Setup, Testbed } from '../testbed'
 import { type Event, readsFromBeginning, type Spec } from './choices'
@@ -57,10 +58,8 @@ export async function play(sim: Testbed, spec: Spec, seed: number, isWatched: bo
     spins: false,
   }
   const spinning = new Promise<void>(resolve => {
-    sim.cluster.onExchange = ({ api, response }) => {
-      if (api === 'Fetch')
-        for (const { partitions = [] } of response?.topics ?? [])
-          run.fetchedBytes += sum(partitions.map(each => each.records?.length ?? 0))
+    sim.cluster.onExchange = exchange => {
+      run.fetchedBytes += fetchedBytesOf(exchange)
       run.spins ||=
         sim.clock.events > minutesOf(spec) * busyLoop.events ||
         run.fetchedBytes > minutesOf(spec) * busyLoop.fetchedBytes
