@@ -16,9 +16,11 @@ test.each([
   ['hand-over.json', '8 of 12 partitions; the minimum for the best balance is 4; 4 stay'],
   ['hand-over-joined.json', '8 of 12 partitions; the minimum for the best balance is 4; 4 stay'],
 ])('%s of 739ccd12 gives the prediction that 739ccd12 gave', async (name, moves) => {
-  const replayed = await run(`inspect --replay ${released(name)} --add 1`)
+  // run() splits its line at spaces, which the checkout's path may have.
+  const file = fileWith(readFileSync(released(name)))
+  const replayed = await run(`inspect --replay ${file} --add 1`)
   expect(replayed).toMatchObject({ status: 0, stdout: expect.stringContaining(moves) })
-  expect(JSON.parse((await run(`plan ${released(name)}`)).stdout).metadataProblems).toEqual([])
+  expect(JSON.parse((await run(`plan ${file}`)).stdout).metadataProblems).toEqual([])
 })
 
 test.each(['eager.json', 'hand-over.json'])('no value in %s of 739ccd12 is lost', name => {
