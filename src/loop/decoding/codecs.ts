@@ -8,6 +8,8 @@ const codecBits = 0x07
 const gzipType = 1
 /** The source of the method in kafkajs' own gzip codec, without white space and semicolons. */
 const stockDecompress = 'asyncdecompress(buffer){returnawaitunzip(buffer)}'
+/** The latest method that had this source. */
+let unpatched: unknown = null
 
 /** The most that the main thread inflates at once, by the inflated size. That takes about a millisecond. */
 export const maxInflatedBytes = 256 * 1024
@@ -72,7 +74,10 @@ const isGzip = (attributes: number) => (attributes & codecBits) === gzipType
  * Whether the application has patched kafkajs' gzip codec. This compares source code, because nothing else reveals a
  * patch that was made before this package was loaded. Minified code counts as patched.
  */
-const isPatched = (gzip: Codec) => String(gzip.decompress).replace(/[\s;]/g, '') !== stockDecompress
+function isPatched({ decompress }: Codec): boolean {
+  if (decompress !== unpatched && String(decompress).replace(/[\s;]/g, '') === stockDecompress) unpatched = decompress
+  return decompress !== unpatched
+}
 
 /** gzip ends with the inflated size. If that is untrue, `inflateExactly` notices. */
 const inflatedSize = ({ attributes, bytes }: StoredBatch) =>

@@ -54,6 +54,7 @@ const boundaries = Array.from({ length: 62 }, (_, bits) => 2n ** BigInt(bits))
 /** Names that differ in one byte or only in length, and others whose bytes are not their character codes. */
 const headerNames = [
   ...['', '1', 'a', 'b', 'ab', 'ac', 'bb', 'null', null],
+  ...['abc', 'abd', 'content-type', 'content-typo', 'content_type'],
   ...['é', 'Ã©', 'š', '🙂', Buffer.from('é', 'latin1')],
 ]
 
@@ -109,6 +110,13 @@ test('a header keeps its name after any other: in the next record, the next batc
       const batch = await batchOf([withNames(first), withNames(second, first, second, second)])
       await expectSameAsKafkaJS(Buffer.concat([batch, batch]))
     }
+})
+
+test('headers keep their names if each record has a new one, however many or long they are', async () => {
+  const records = Array.from({ length: 300 }, (_, i) => ({
+    headers: ['type', `id-${i}`.repeat(i), 'type', 'last'].map((name): Header => [name, String(i)]),
+  }))
+  await expectSameAsKafkaJS(await batchOf([...records, ...records]))
 })
 
 // kafkajs takes the inherited property for an earlier header, and gives handlers an array that begins with it.
