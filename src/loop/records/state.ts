@@ -102,11 +102,6 @@ export class RunState {
     return false
   }
 
-  /** Whether a handler may get the partition's next record, as far as the partition itself is concerned. */
-  mayHandleOrWake(state: PartitionState): boolean {
-    return !state.awaitsEvents && !state.cursor.lookup && this.isWantedOrWake(state)
-  }
-
   /** Called after `pause()` or `resume()` of these partitions, or of the whole topic if there are no `ids`. */
   pauseChanged(topic: string, ids?: Iterable<number>): void {
     // A paused topic's quiet partitions have to leave the next Fetch, which takes a pass over all partitions. That pass

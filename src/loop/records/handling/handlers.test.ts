@@ -4,6 +4,7 @@ import { now } from '../../../support/timing'
 import { block, pass } from '../../group/testing/fake-timers'
 import { Rewinds } from '../positions/rewinds'
 import { type FakeRun, fakeRun, needLookup, type Options, records } from '../testing/fake-run'
+import { Admission } from './admission'
 import { graceMs, HandlerTurn, turnMs, yieldMs } from './handlers'
 
 /** Begins a turn of `a`, whose batch has five messages from `first` on, and then a control record. */
@@ -12,7 +13,8 @@ async function start(options: Options, first = 0n) {
   const { a, run } = fake
   a.cursor.sought(first)
   a.cursor.recordsFetched(records(0, 5, { nextOffset: first + 6n }))
-  const turn = new HandlerTurn(a, run, fake.commits, fake.seeks)
+  const admission = new Admission(run, fake.commits.limits, fake.seeks, fake.retries)
+  const turn = new HandlerTurn(a, run, fake.commits, fake.seeks, admission)
   run.turns.set(a.name, turn)
   return { ...fake, turn, open: await a.buffer.take() }
 }

@@ -8,6 +8,7 @@ import type { PartitionState } from '../partition-state'
 import type { Seeks } from '../positions/seeks'
 import type { BatchSummary } from '../service'
 import type { RunState, Turn } from '../state'
+import type { Admission } from './admission'
 import { ResolvedRecords } from './resolved-records'
 
 /** After this time, a partition handled by `eachMessage` gives up its worker if others are waiting for one. */
@@ -57,20 +58,20 @@ export class HandlerTurn implements Turn {
     private readonly run: RunState,
     private readonly commits: Commits,
     private readonly seeks: Seeks,
+    private readonly admission: Admission,
   ) {}
 
-  mayContinueOrWake(): boolean {
-    const { state, run } = this
-    if (this.checkedAt !== this.progressAt && !run.membership.mayConsume) return false
+  mayContinue(): boolean {
+    if (this.checkedAt !== this.progressAt && !this.run.membership.mayConsume) return false
     this.checkedAt = this.progressAt
-    return this.commits.limits.allowRecordsOrWake(state) && run.mayHandleOrWake(state) && !this.seeks.has(state)
+    return this.admission.mayContinueTurn(this.state)
   }
 
   /**
    * Calls `eachMessage` for the batch's messages until the batch ends, the partition may no longer be handled, or
    * `turnMs` have passed while other partitions wait. Returns a summary of the messages that were handled.
    *
-   * The checks and offsets between two calls would cost more than a quick handler. So the inner loop only counts, until
+   * The checks and offsets between two calls would cost more than a quick handler. So `callUnchecked()` only counts, until
    * somebody calls `Partition.tellTurn()` or the clock moves. It has to read the clock, because after a freeze the lease
    * may have run out before any timer has fired.
    */
@@ -87,7 +88,7 @@ export class HandlerTurn implements Turn {
       state.cursor.resolved(open.startOffset)
       deliver()
     }
-    while (open.next && this.mayContinueOrWake()) {
+    while (open.next && this.mayContinue()) {
       // Before the turn's first record has ended, the position need not be at the batch's start.
       const mayCount = next > 0n && this.progressAt < endsAt && !commits.limits.needEachRecord
       // Counted records do not tell `Commits` of the partition, and another worker's commit may have made it forget.
@@ -95,8 +96,7 @@ export class HandlerTurn implements Turn {
       deliver()
       if (mayCount) partition.endUnchecked = endUnchecked
       try {
-        do await this.callWith(open.next)
-        while (partition.endUnchecked && now() === this.checkedAt && open.skip())
+        await (mayCount ? this.callUnchecked(open) : this.callWith(open.next))
       } finally {
         endUnchecked()
       }
@@ -120,6 +120,12 @@ export class HandlerTurn implements Turn {
     const left = open.size - open.handled
     open.rest = { ...rest, size: left, firstOffset: BigInt(open.next?.offset ?? open.startOffset) }
     return { ...rest, size: rest.size - left, lastOffset: open.startOffset - 1n, nextOffset: open.startOffset }
+  }
+
+  /** This loop has a function of its own, because each `await` saves and restores all variables of its function. */
+  private async callUnchecked(open: OpenBatch): Promise<void> {
+    do await this.callWith(open.next!)
+    while (this.state.partition.endUnchecked && now() === this.checkedAt && open.skip())
   }
 
   private callWith(message: object): unknown {

@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals'
 import type { EachMessagePayload } from 'kafkajs'
 import { pass } from '../../group/testing/fake-timers'
 import { commit, fakeRun, type Options, records } from '../testing/fake-run'
+import { Admission } from './admission'
 import { HandlerTurn } from './handlers'
 
 type Message = EachMessagePayload['message']
@@ -11,7 +12,8 @@ async function start(handle: (message: Message) => unknown, options: Options = {
   const fake = fakeRun({ eachMessage: payload => handle((payload as EachMessagePayload).message), ...options })
   const { a, run } = fake
   a.cursor.recordsFetched(records(0, count))
-  const turn = new HandlerTurn(a, run, fake.commits, fake.seeks)
+  const admission = new Admission(run, fake.commits.limits, fake.seeks, fake.retries)
+  const turn = new HandlerTurn(a, run, fake.commits, fake.seeks, admission)
   run.turns.set(a.name, turn)
   const open = await a.buffer.take()
   return { ...fake, open, handleAll: () => turn.eachMessage(open, () => false) }

@@ -6,6 +6,7 @@ import type { Rewinds } from '../positions/rewinds'
 import type { Seeks } from '../positions/seeks'
 import type { Retries } from '../retries'
 import type { RunState } from '../state'
+import { Admission } from './admission'
 import { HandlerTurn } from './handlers'
 import { WaitingPartitions } from './waiting'
 
@@ -16,6 +17,7 @@ import { WaitingPartitions } from './waiting'
  */
 export class Workers {
   private readonly waiting: WaitingPartitions
+  private readonly admission: Admission
   /** How many batches all workers have handled since their last auto commit. A part of a batch counts as a fraction. */
   private batchesSinceCommit = 0
   /** The partition whose next batch was last decoded ahead. */
@@ -29,32 +31,32 @@ export class Workers {
     private readonly rewinds: Pick<Rewinds, 'interrupted'>,
   ) {
     this.waiting = new WaitingPartitions(run.service.fetch.maxBytes, Boolean(run.service.eachMessage))
+    this.admission = new Admission(run, commits.limits, seeks, retries)
   }
 
   /** Queues the partitions that have become ready, and gives work to the free workers. Returns the partitions taken. */
   update(changed: readonly PartitionState[]): PartitionState[] {
-    const { run, waiting } = this
-    const { limits } = this.commits
+    const { run, waiting, admission } = this
     for (const state of changed) {
       // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered
       // records. Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
       if (state.cursor.isPast(state.buffer.startOffset) && !run.turns.has(state.name)) state.cursor.bufferOutdated()
-      if (this.isReadyOrWake(state)) waiting.set(state, run.partitions.size, this.retries.rankOf(state))
+      if (admission.mayBeginTurn(state)) waiting.set(state, run.partitions.size, this.retries.rankOf(state))
       else waiting.delete(state)
     }
     const started: PartitionState[] = []
-    while (run.idleWorkers > 0 && !waiting.isEmpty && run.membership.mayConsume && limits.allowRecordsOrWake()) {
+    while (run.idleWorkers > 0 && !waiting.isEmpty && admission.mayWork()) {
       const state = waiting.next!
       const turnEnded = waiting.take(state)
       // The partition may have been paused or revoked while it waited.
-      if (!this.isReadyOrWake(state)) continue
+      if (!admission.mayBeginTurn(state)) continue
       started.push(state)
       run.inBackground(() => this.work(state, turnEnded))
     }
     // Records that were handled in mid-batch wait for the commit of a later turn. If a worker stays idle, as after a
     // `pause()` between two turns, that turn may not come for a long time.
     // A worker that only waits at the threshold goes on with the next response.
-    const isIdle = run.idleWorkers > 0 && (waiting.isEmpty || !limits.areReached)
+    const isIdle = run.idleWorkers > 0 && (waiting.isEmpty || !this.commits.limits.areReached)
     if (run.service.autoCommit && isIdle && this.batchesSinceCommit > 0) this.autoCommit()
     // After a jump of the wall clock, the session may only seem to have expired (`Membership.hasLease`). Send a
     // heartbeat now to find out, so that the waiting partitions can go on.
@@ -68,17 +70,10 @@ export class Workers {
     if (this.ahead === state) this.ahead = undefined
   }
 
-  private isReadyOrWake(state: PartitionState): boolean {
-    const { run } = this
-    if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
-    if (this.commits.limits.holdsBackOrWake(state)) return false
-    return run.mayHandleOrWake(state) && this.retries.mayAttemptOrWake(state)
-  }
-
   /** Runs the handler on the partition's next batch, then starts the auto commit. */
   private async work(state: PartitionState, turnEnded: () => void): Promise<void> {
     const { run, commits } = this
-    const turn = new HandlerTurn(state, run, commits, this.seeks)
+    const turn = new HandlerTurn(state, run, commits, this.seeks, this.admission)
     state.turnBegan()
     run.turns.set(state.name, turn)
     try {
@@ -86,7 +81,7 @@ export class Workers {
       const taken = state.buffer.take()
       const open = state.buffer.mayHaveBacklog ? (await Promise.all([taken, yieldToEventLoop()]))[0] : await taken
       if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
-      if (turn.mayContinueOrWake() && !state.cursor.isPast(open.startOffset)) await this.handle(turn, open)
+      if (turn.mayContinue() && !state.cursor.isPast(open.startOffset)) await this.handle(turn, open)
     } catch (error) {
       // `handle()` catches the handler's errors, so this one is from decoding. The records are refetched for a retry.
       state.cursor.bufferOutdated()
