@@ -15,6 +15,11 @@ export interface Habits {
   resumesAtJoin: boolean
   /** By partition, the offset before which records would not come again, and since when (see `Fence`). */
   readonly unrepeatable: Map<string, Readonly<{ end: bigint; at: number }>>
+  /**
+   * By partition, the end of the records that the service may have had in a buffer when it lost them (see `Fence`).
+   * `isTwice` is true if another `PartitionState` than that with `index` has left records there too.
+   */
+  readonly buffered: Map<string, Readonly<{ end: number; index: number; isTwice: boolean }>>
 }
 
 /** Creates the objects that exist once per kafkajs consumer, and are reused by every `consumer.run()` and restart. */
@@ -31,7 +36,12 @@ export function createGroup(
   const callbacks = new Callbacks(reporter, assignedCalls)
   /** For each partition that was given up since the last round, the last record that a handler got, and when. */
   const givenUp = new Map<string, Readonly<{ last: bigint; generation: number; wasAlone: boolean }>>()
-  const habits: Habits = { poolTopics: new Set<string>(), resumesAtJoin: false, unrepeatable: new Map() }
+  const habits: Habits = {
+    poolTopics: new Set<string>(),
+    resumesAtJoin: false,
+    unrepeatable: new Map(),
+    buffered: new Map(),
+  }
   const own = { cluster, coordinator, partitions, callbacks, assignedCalls, givenUp, habits, inBackground }
   return { ...assignment, ...own } as const
 }

@@ -4,53 +4,73 @@ import { now } from '../../support/timing'
 import { catchUpMs, lateMs } from '../group/membership'
 import type { ConsumeLoop as Loop } from '../records/consume-loop'
 import { HandlerTurn } from '../records/handling/handlers'
+import { RefusedOffsets } from './refused-offsets'
 
 type Send = (request: TxnOffsets) => Promise<unknown>
+/** A request's offsets, by the partition's name. */
+type Offsets = ReadonlyMap<string, number>
 
 /** Refuses the `sendOffsets()` of a pod that has dropped out of its group. docs/maintainers/offsets.md has the reasons. */
 export class Fence {
   /** The live consumers of one `Kafka` instance, each with the transaction that it has last passed. */
   readonly loops = new Map<Loop, { id?: string; at?: number }>()
-  /**
-   * By group and partition, the last turn before a refusal. The partition's offsets are left out of transactions until
-   * a later turn has reached them, because they may cover records that the service has dropped.
-   */
-  private readonly refused = new Map<string, number>()
+  private readonly refusedOffsets = new RefusedOffsets()
   private readonly firstRefusals = new WeakMap<object, number>()
 
   /** Sends the offsets for the consumer whose records they probably are. Rejects if they are refused. */
   async send(request: TxnOffsets, send: Send): Promise<unknown> {
-    const { groupId, topics, transactionalId } = request
-    const offsets = new Map(topics.flatMap(t => t.partitions.map(p => [nameOf(t.topic, p.partition), p.offset])))
+    const { transactionalId, topics } = request
+    const offsets: Offsets = new Map(
+      topics.flatMap(t => t.partitions.map(p => [nameOf(t.topic, p.partition), Number(p.offset)])),
+    )
     const names = [...offsets.keys()]
-    let loops = [...this.loops.keys()].filter(({ run: { membership, coordinator, service } }) => {
-      const isRunning = membership.lastRound && membership.state !== 'stopped'
-      return isRunning && coordinator.groupId === groupId && topics.every(t => service.topics.includes(t.topic))
-    })
-    const heldBy = ({ run }: Loop) => names.flatMap(name => run.partitions.get(name) ?? [])
-    for (const { name, committed, cursor, lastTurn } of loops.flatMap(heldBy)) {
-      const isReached = [committed.deliveredTo, cursor.position].some(end => Number(offsets.get(name)) <= (end ?? -1))
-      const isAgain = committed.last && lastTurn > (this.refused.get(`${groupId} ${name}`) ?? 0)
-      if (isReached && isAgain) this.refused.delete(`${groupId} ${name}`)
-    }
-    const isKept = (topic: string, id: number | string) => !this.refused.has(`${groupId} ${nameOf(topic, id)}`)
-    const kept = topics.map(t => ({ ...t, partitions: t.partitions.filter(p => isKept(t.topic, p.partition)) }))
-    const prefer = (test: (loop: Loop) => unknown) => (loops = loops.some(test) ? loops.filter(test) : loops)
-    prefer(each => heldBy(each).length > 0 || lateCall(each, names) || each.run.membership.wasLost)
-    for (const id of [transactionalId, undefined]) prefer(each => this.loops.get(each)!.id === id)
-    const loop = loops.find(each => lateCall(each, names)) ?? loops.find(each => heldBy(each).length > 0) ?? loops[0]
-    if (!loop) return send({ ...request, topics: kept })
-    const mayRefuse = () => !loops.some(each => this.wouldLose(each, names))
-    if ((await this.sendAsMember(loop, { ...request, topics: kept }, names, send, mayRefuse)) !== 'refused') {
-      const { unrepeatable } = loop.run.habits
-      for (const [name, { end }] of unrepeatable) if (Number(offsets.get(name)) >= end) unrepeatable.delete(name)
-      return this.loops.has(loop) && this.loops.set(loop, { id: transactionalId, at: now() })
-    }
-    const message = 'sendOffsets() was refused, because this pod had dropped out of its group; the records come again'
-    loop.run.reporter.warn('transaction-refused', { transactionalId }, message)
-    for (const name of names) this.refused.set(`${groupId} ${name}`, loop.run.partitions.get(name)?.lastTurn ?? 0)
-    loops.forEach(rewind)
+    const readers = [...this.loops.keys()].filter(loop => reads(loop, request))
+    const safe = this.withoutDoubtful(request, readers)
+    const owners = this.likelyOwners(readers, names, transactionalId)
+    const loop = owners.find(each => lateCall(each, names)) ?? owners.find(each => holds(each, names)) ?? owners[0]
+    if (!loop) return send(safe)
+    const mayRefuse = () => !owners.some(each => this.wouldLose(each, names))
+    const outcome = await this.sendAsMember(loop, safe, names, send, mayRefuse)
+    if (outcome !== 'refused') return this.passed(loop, transactionalId, offsets)
+    this.refused(loop, request, offsets)
+    owners.forEach(rewind)
     throw loop.run.service.rebalanceError()
+  }
+
+  /** To refuse such an offset instead would stall a service that retries its buffer. */
+  private withoutDoubtful(request: TxnOffsets, loops: Loop[]): TxnOffsets {
+    const runs = loops.map(({ run }) => run)
+    const topics = request.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.filter(
+        ({ partition, offset }) =>
+          !this.refusedOffsets.isInDoubt(request.groupId, nameOf(topic, partition), Number(offset), runs),
+      ),
+    }))
+    return { ...request, topics }
+  }
+
+  /** The consumers that hold a partition or have dropped out. Of those, the one that this producer has last served. */
+  private likelyOwners(loops: Loop[], names: string[], id: string): Loop[] {
+    const prefer = (some: Loop[], test: (loop: Loop) => unknown) => (some.some(test) ? some.filter(test) : some)
+    const involved = prefer(loops, loop => holds(loop, names) || lateCall(loop, names) || loop.run.membership.wasLost)
+    const served = prefer(involved, loop => this.loops.get(loop)!.id === id)
+    return prefer(served, loop => this.loops.get(loop)!.id === undefined)
+  }
+
+  private passed(loop: Loop, id: string, offsets: Offsets): void {
+    const { unrepeatable, buffered } = loop.run.habits
+    for (const [name, offset] of offsets) {
+      if (offset >= (unrepeatable.get(name)?.end ?? 0)) unrepeatable.delete(name)
+      if (offset >= (buffered.get(name)?.end ?? 0)) buffered.delete(name)
+    }
+    if (this.loops.has(loop)) this.loops.set(loop, { id, at: now() })
+  }
+
+  private refused({ run }: Loop, { groupId, transactionalId }: TxnOffsets, offsets: Offsets): void {
+    const message = 'sendOffsets() was refused, because this pod had dropped out of its group; the records come again'
+    run.reporter.warn('transaction-refused', { transactionalId }, message)
+    for (const [name, offset] of offsets) this.refusedOffsets.add(groupId, name, offset, run)
   }
 
   private async sendAsMember(loop: Loop, request: TxnOffsets, names: string[], send: Send, mayRefuse: () => boolean) {
@@ -80,6 +100,13 @@ export class Fence {
     return found.length > 0
   }
 }
+
+function reads({ run: { membership, coordinator, service } }: Loop, { groupId, topics }: TxnOffsets): boolean {
+  const isRunning = membership.lastRound && membership.state !== 'stopped'
+  return Boolean(isRunning) && coordinator.groupId === groupId && topics.every(t => service.topics.includes(t.topic))
+}
+
+const holds = ({ run }: Loop, names: string[]) => names.some(name => run.partitions.has(name))
 
 /**
  * Finds a handler call that began before the member dropped out, and may be the sender of these offsets. It is not the

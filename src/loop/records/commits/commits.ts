@@ -36,6 +36,17 @@ export class Commits {
   resolve(state: PartitionState, position: bigint): void {
     state.cursor.resolved(position)
     this.markDirty(state)
+    if (state.partition.phase === 'gone') this.noteBuffered(state, state.committed)
+  }
+
+  /** If handled records of a lost partition are uncommitted, the service may have a buffer that outlasts its calls. */
+  private noteBuffered({ name, cursor, index }: PartitionState, { offsetOrInitial, deliveredTo }: CommittedOffset) {
+    if (deliveredTo === null || min(cursor.position ?? deliveredTo, deliveredTo) <= (offsetOrInitial ?? noOffset))
+      return
+    const { buffered } = this.run.habits
+    const earlier = buffered.get(name) ?? { end: 0, index, isTwice: false }
+    const isTwice = earlier.isTwice || earlier.index !== index
+    buffered.set(name, { end: Math.max(Number(deliveredTo), earlier.end), index, isTwice })
   }
 
   private markDirty(state: PartitionState): void {
@@ -180,6 +191,7 @@ export class Commits {
 
   /** Called when the member has given up or lost the partition. */
   drop(state: PartitionState): void {
+    this.noteBuffered(state, this.refreshed(state))
     this.dirty.delete(state)
     this.maybeUncommitted.delete(state)
     this.limits.recount(state)

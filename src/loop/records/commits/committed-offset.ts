@@ -29,7 +29,7 @@ export class CommittedOffset {
   /** The offset of the service's last `sendOffsets()`, until a later commit or the end of a rewind. */
   private inTransaction: bigint | null = null
   /** The group's offset when this member got the partition. */
-  private atAssignment: bigint | null = null
+  atAssignment: bigint | null = null
   /**
    * True if the service has overruled `atAssignment` by a seek in `onPartitionsAssigned`. That offset may then lie
    * beyond records that the service has yet to store, as after its database was restored from a backup.

@@ -191,7 +191,7 @@ export function fakeRun(options: Options = {}) {
     cluster as never,
     coordinator as never,
     reporter as never,
-    { poolTopics: new Set<string>(), resumesAtJoin: false, unrepeatable: new Map() },
+    { poolTopics: new Set<string>(), resumesAtJoin: false, unrepeatable: new Map(), buffered: new Map() },
     unguarded,
     update,
     crash,

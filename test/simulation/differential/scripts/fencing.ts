@@ -1,73 +1,11 @@
 // Services with one producer for each pod, whose `sendOffsets()` names the group's member (KIP-447).
-import type { Producer } from 'kafkajs'
 import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { asStock, at, below, none, outcome, quick, range, sleep, some, topic } from '../helpers'
+import { type Count, log, once, type Write, world } from '../producer-per-pod'
 import { type Script, type Scripts, withoutStock } from '../script'
-import { offsetsAfter, type Row, rowOf, rowsOf, withDatabase, withoutListeners } from '../stores'
+import { type Row, rowOf, rowsOf, withoutListeners } from '../stores'
 import type { Setup } from '../testbed'
-
-type Write = (rows: Row[], beforeOffsets?: () => unknown) => Promise<void>
-type Count = (count: number) => boolean
-const log = () => {}
-
-function world(testbed: Parameters<Script>[0], setup: Setup = {}) {
-  const { sim, database } = withDatabase(testbed, setup)
-  const failures: string[] = []
-
-  /** Writes rows in transactions of `producer`, which are aborted if `sendOffsets()` fails. */
-  const writer =
-    (producer: Producer, consumerGroupId = 'group'): Write =>
-    async (rows, beforeOffsets) => {
-      const transaction = await producer.transaction()
-      await beforeOffsets?.()
-      const topics = [{ topic, partitions: offsetsAfter(...rows) }]
-      await transaction.sendOffsets({ consumerGroupId, topics }).catch(async error => {
-        failures.push(error.type)
-        await transaction.abort()
-        throw error
-      })
-      await transaction.commit()
-      database.write(...rows)
-    }
-
-  async function start(run: (write: Write, pod: Service) => RunOptions, options?: ServiceOptions) {
-    const pod = withoutListeners(sim, { ...quick, retry: { retries: 0 }, ...options })
-    pod.on('CRASH', event => pod.record('CRASH', event))
-    const write = writer(await pod.producer())
-    await pod.start({ autoCommit: false, ...run(write, pod) })
-    return { pod, write }
-  }
-
-  /** Removes the first member, and keeps it from joining for `ms`. */
-  async function dropOut(ms: number) {
-    sim.expelFirst()
-    sim.cluster.refusals.join = errors.coordinatorNotAvailable
-    await sleep(ms)
-    sim.cluster.refusals.join = 0
-  }
-
-  function expelAndWait(ms: number) {
-    sim.expelFirst()
-    return sleep(ms)
-  }
-
-  function expect(repeated: Count | undefined, refusals: Count) {
-    sim.check('lost', database.lost, none)
-    if (repeated) sim.check('repeated', database.repeated, repeated)
-    sim.check('refusals', failures.length, refusals)
-    const lines = sim.services.flatMap(pod => pod.lines).filter(({ event }) => event === 'transaction-refused')
-    sim.check('refusalsWithoutOneLine', Math.abs(failures.length - lines.length), none)
-    sim.check('crashes', sim.crashes, none)
-  }
-  return { sim, database, failures, writer, start, dropOut, expelAndWait, expect }
-}
-
-/** Returns a function that calls `action` only the first time. */
-function once(action: () => unknown) {
-  const left = [action]
-  return () => left.pop()?.()
-}
 
 interface Removal {
   setup?: Setup
@@ -120,44 +58,6 @@ const flushedByTimer =
     }
     expect(undefined, refusals)
   }
-
-/** One flush is refused and dropped. The next comes when the pod has its partition again, but has not read it yet. */
-const restOfTheBuffer = withoutStock(async testbed => {
-  const { start, dropOut, expect } = world(testbed, { records: 10 })
-  const buffer: Row[] = []
-  const assignor = { onPartitionsAssigned: () => buffer.length > 0 && write(buffer.splice(0)) }
-  const { write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }), { assignor })
-  await sleep(1000)
-  await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
-  await sleep(5000).then(() => write(buffer.splice(0)))
-  expect(undefined, some)
-})
-
-/** Half of a buffer is refused and dropped. The service writes the rest later, and then another pod takes over. */
-const restAfter = (event: 'a stop' | 'a CRASH' | 'one repeated record' | 'a seek') =>
-  withoutStock(async testbed => {
-    const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
-    const buffer: Row[] = []
-    const eachMessage: RunOptions['eachMessage'] = payload => {
-      if (failures.length > 0 && event === 'a CRASH') throw new Error('the handler has failed')
-      buffer.push(rowOf(payload))
-      if (failures.length > 0) payload.pause()
-    }
-    const { pod, write } = await start(() => ({ eachMessage }))
-    await sleep(1000)
-    if (event === 'a stop' || event === 'a seek') pod.consumer.pause([{ topic }])
-    await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
-    await sleep(5000)
-    if (event === 'a stop') await pod.consumer.stop()
-    if (event === 'a seek') pod.consumer.seek(at(0))
-    await sleep(500).then(() => write(buffer.splice(0, 5)))
-    await pod.consumer.disconnect()
-    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
-    await sleep(15_000)
-    sim.check('refusals', failures.length, 1)
-    sim.check('lost', database.lost, 0)
-    sim.check('committed', sim.committed[0], 10)
-  })
 
 /** A service with `autoCommit` skips a record of partition 0. Later it is removed in a transaction for partition 1. */
 const skipsARecord = (next: 'goes on' | 'stays idle') =>
@@ -399,11 +299,6 @@ export default {
     options: { fromBeginning: false },
     refusals: none,
   }),
-  'fencing: the rest of a buffer does not commit the refused records': restOfTheBuffer,
-  'fencing: the rest of a buffer loses nothing after a stop': restAfter('a stop'),
-  'fencing: the rest of a buffer loses nothing after a CRASH': restAfter('a CRASH'),
-  'fencing: the rest of a buffer loses nothing after one repeated record': restAfter('one repeated record'),
-  'fencing: the rest of a buffer loses nothing after a seek': restAfter('a seek'),
   "fencing: it resumes when a transaction has passed autoCommit's offset": skipsARecord('goes on'),
   'fencing: it resumes although the partition of a skipped record stays idle': skipsARecord('stays idle'),
   'fencing: with autoCommit, and transaction markers in the input': readsMarkers,

@@ -1,0 +1,186 @@
+// Which offsets count after a refused `sendOffsets()`: none that covers dropped records, and all of a correct service.
+import type { RunOptions } from '../../driver/service'
+import { at, none, sleep, some, topic } from '../helpers'
+import { log, once, world } from '../producer-per-pod'
+import { type Scripts, withoutStock } from '../script'
+import { type Row, rowOf, rowsOf } from '../stores'
+
+/** One flush is refused and dropped. The next comes when the pod has its partition again, but has not read it yet. */
+const restOfTheBuffer = withoutStock(async testbed => {
+  const { start, dropOut, expect } = world(testbed, { records: 10 })
+  const buffer: Row[] = []
+  const assignor = { onPartitionsAssigned: () => buffer.length > 0 && write(buffer.splice(0)) }
+  const { write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }), { assignor })
+  await sleep(1000)
+  await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
+  await sleep(5000).then(() => write(buffer.splice(0)))
+  expect(undefined, some)
+})
+
+/** Half of a buffer is refused and dropped. The service writes the rest later, and then another pod takes over. */
+const restAfter = (event: 'a stop' | 'a CRASH' | 'one repeated record' | 'a seek') =>
+  withoutStock(async testbed => {
+    const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
+    const buffer: Row[] = []
+    const eachMessage: RunOptions['eachMessage'] = payload => {
+      if (failures.length > 0 && event === 'a CRASH') throw new Error('the handler has failed')
+      buffer.push(rowOf(payload))
+      if (failures.length > 0) payload.pause()
+    }
+    const { pod, write } = await start(() => ({ eachMessage }))
+    await sleep(1000)
+    if (event === 'a stop' || event === 'a seek') pod.consumer.pause([{ topic }])
+    await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
+    await sleep(5000)
+    if (event === 'a stop') await pod.consumer.stop()
+    if (event === 'a seek') pod.consumer.seek(at(0))
+    await sleep(500).then(() => write(buffer.splice(0, 5)))
+    await pod.consumer.disconnect()
+    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+    await sleep(15_000)
+    sim.check('refusals', failures.length, 1)
+    sim.check('lost', database.lost, 0)
+    sim.check('committed', sim.committed[0], 10)
+  })
+
+/**
+ * A part of a buffer is refused and dropped. Its records come again behind the rest, which the service writes first. Then
+ * the pod is gone, or it empties its buffer and gets a new record.
+ */
+const restBeforeRepeats = (next: 'is gone' | 'is refused again' | 'goes on') =>
+  withoutStock(async testbed => {
+    const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
+    const buffer: Row[] = []
+    const { pod, write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }))
+    // The service sends the highest offset of a transaction's records.
+    const take = (count: number) => buffer.splice(0, count).sort((a, b) => a.offset - b.offset)
+    const refuse = (count: number) =>
+      Promise.all([dropOut(3000), sleep(2000).then(() => write(take(count)).catch(log))])
+    await sleep(1000).then(() => refuse(5))
+    await sleep(5000)
+    sim.check('buffered', buffer.length, 15)
+    if (next === 'is refused again') await refuse(7).then(() => sleep(5000))
+    await write(buffer.splice(0, 3))
+    if (next === 'goes on') {
+      await write(buffer.splice(0))
+      sim.send(0, 1)
+      await sleep(1000).then(() => write(buffer.splice(0)))
+      sim.check('committedByIt', await sleep(1000).then(() => sim.committed[0]), 11)
+    }
+    await pod.consumer.disconnect()
+    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+    await sleep(15_000)
+    sim.check('refusals', failures.length, next === 'is refused again' ? 2 : 1)
+    sim.check('lost', database.lost, 0)
+  })
+
+/** A call writes each record in a transaction of its own, and goes on after a refusal. No further records come. */
+const recordByRecord = (waitMs: number) =>
+  withoutStock(async testbed => {
+    const { sim, start, expelAndWait, expect } = world(testbed, { records: 10 })
+    const fault = once(() => expelAndWait(waitMs))
+    await start(write => ({
+      async eachBatch(payload) {
+        for (const row of rowsOf(payload)) await write([row], row.offset === 3 ? fault : log).catch(() => sleep(500))
+      },
+    }))
+    await sleep(25_000)
+    sim.check('committed', sim.committed[0], 10)
+    expect(none, count => count === 7)
+  })
+
+/** A transaction in mid-batch is refused. Another pod writes its record and the next, and gives the partition back. */
+const backInMidBatch = withoutStock(async testbed => {
+  const { sim, start, expect } = world(testbed, { records: 10 })
+  const fault = once(() => sleep(15_000))
+  const { pod } = await start(write => ({
+    async eachBatch(payload) {
+      for (const row of rowsOf(payload)) await write([row], row.offset === 3 ? fault : log)
+    },
+  }))
+  await sleep(1000).then(() => pod.process.freeze(12_000))
+  const other = await start(write => ({
+    eachBatch: payload => write(rowsOf(payload).slice(0, 2)).then(payload.pause),
+  }))
+  await sleep(12_000).then(() => other.pod.consumer.disconnect())
+  await sleep(15_000)
+  sim.check('committed', sim.committed[0], 10)
+  sim.check('writers', sim.services.filter(pod => pod.sent('TxnOffsetCommit').length > 0).length, 2)
+  expect(none, count => count === 1)
+})
+
+/** A call ends a chunk after 10 records or a second. A stall ends one early, so the retry's first chunk is longer. */
+const timedChunks = withoutStock(async testbed => {
+  const { sim, start, expelAndWait, expect } = world(testbed, { records: 200 })
+  const fault = once(() => expelAndWait(5000))
+  await start(write => ({
+    async eachBatch(payload) {
+      for (const rows = rowsOf(payload); rows.length > 0; ) {
+        const chunk: Row[] = []
+        for (const since = sim.now; chunk.length < 10 && sim.now - since < 1000 && rows.length > 0; ) {
+          if (rows[0]!.offset === 12) await fault()
+          chunk.push(rows.shift()!)
+        }
+        await write(chunk)
+      }
+    },
+  }))
+  await sleep(25_000)
+  sim.check('committed', sim.committed[0], 200)
+  expect(none, count => count === 1)
+})
+
+/** A handler fills a buffer, and writes five of its records. That is refused, and the next five are written later. */
+const flushesInItsCall = (how: 'eachBatch logs' | 'eachMessage throws') =>
+  withoutStock(async testbed => {
+    const { sim, database, failures, start, expelAndWait } = world(testbed, { records: 10 })
+    const buffer: Row[] = []
+    const fault = once(() => expelAndWait(0))
+    const { pod, write } = await start(write => {
+      const add = async (...rows: Row[]) =>
+        buffer.push(...rows) === 10 && failures.length === 0 && write(buffer.splice(0, 5), fault)
+      return how === 'eachBatch logs'
+        ? { eachBatch: payload => add(...rowsOf(payload)).catch(log) }
+        : { eachMessage: payload => add(rowOf(payload)) }
+    })
+    await sleep(10_000).then(() => write(buffer.splice(0, 5)))
+    await pod.consumer.disconnect()
+    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+    await sleep(15_000)
+    sim.check('refusals', failures.length, 1)
+    sim.check('lost', database.lost, 0)
+  })
+
+/** Both halves of a buffer are refused. The service has dropped the first, and retries the second. */
+const retriesOneHalf = withoutStock(async testbed => {
+  const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
+  const buffer: Row[] = []
+  const { pod, write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }))
+  await sleep(1000)
+  void dropOut(4000)
+  for (const from of [0, 5]) await sleep(1500).then(() => write(buffer.slice(from, from + 5)).catch(log))
+  await sleep(10_000).then(() => write(buffer.slice(5, 10)))
+  await pod.consumer.disconnect()
+  await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+  await sleep(15_000)
+  sim.check('refusals', failures.length, 2)
+  sim.check('lost', database.lost, 0)
+})
+
+export default {
+  'fencing: the rest of a buffer does not commit the refused records': restOfTheBuffer,
+  'fencing: the rest of a buffer loses nothing after a stop': restAfter('a stop'),
+  'fencing: the rest of a buffer loses nothing after a CRASH': restAfter('a CRASH'),
+  'fencing: the rest of a buffer loses nothing after one repeated record': restAfter('one repeated record'),
+  'fencing: the rest of a buffer loses nothing after a seek': restAfter('a seek'),
+  'fencing: the rest of a buffer loses nothing when the refused records are behind it': restBeforeRepeats('is gone'),
+  'fencing: the rest of a buffer loses nothing after a second refusal': restBeforeRepeats('is refused again'),
+  'fencing: the rest of a buffer loses nothing if eachBatch logs the refusal': flushesInItsCall('eachBatch logs'),
+  'fencing: the rest of a buffer loses nothing if eachMessage throws it': flushesInItsCall('eachMessage throws'),
+  'fencing: the rest of a buffer loses nothing if it is refused too, and retried': retriesOneHalf,
+  'fencing: offsets count at once if the refusal has ended a call without a buffer': timedChunks,
+  'fencing: offsets count again with the first new record': restBeforeRepeats('goes on'),
+  'fencing: offsets count again when a call has gone back to the refused record': recordByRecord(5000),
+  'fencing: a call that is refused before and after the rejoin repeats nothing': recordByRecord(0),
+  'fencing: offsets count again when another pod has written the refused record': backInMidBatch,
+} satisfies Scripts
