@@ -36,13 +36,13 @@ export class Commits {
   resolve(state: PartitionState, position: bigint): void {
     state.cursor.resolved(position)
     this.markDirty(state)
-    if (state.partition.phase === 'gone') this.noteBuffered(state, state.committed)
+    if (state.partition.phase === 'gone') this.noteBuffered(state, position)
   }
 
-  /** If handled records of a lost partition are uncommitted, the service may have a buffer that outlasts its calls. */
-  private noteBuffered({ name, cursor, index }: PartitionState, { offsetOrInitial, deliveredTo }: CommittedOffset) {
-    if (deliveredTo === null || min(cursor.position ?? deliveredTo, deliveredTo) <= (offsetOrInitial ?? noOffset))
-      return
+  /** If calls have ended without a commit of their records, the service may have a buffer that outlasts its calls. */
+  private noteBuffered({ name, index, committed }: PartitionState, endedTo: bigint | null): void {
+    const { offsetOrInitial, deliveredTo } = committed
+    if (deliveredTo === null || min(endedTo ?? deliveredTo, deliveredTo) <= (offsetOrInitial ?? noOffset)) return
     const { buffered } = this.run.habits
     const earlier = buffered.get(name) ?? { end: 0, index, isTwice: false }
     const isTwice = earlier.isTwice || earlier.index !== index
@@ -191,7 +191,8 @@ export class Commits {
 
   /** Called when the member has given up or lost the partition. */
   drop(state: PartitionState): void {
-    this.noteBuffered(state, this.refreshed(state))
+    const { lastCallFrom } = this.refreshed(state)
+    this.noteBuffered(state, this.run.turns.has(state.name) ? lastCallFrom : state.cursor.position)
     this.dirty.delete(state)
     this.maybeUncommitted.delete(state)
     this.limits.recount(state)

@@ -26,6 +26,8 @@ export class CommittedOffset {
   private uncommittedFrom: bigint | null = null
   /** The offset after the last record passed to a handler. Unlike the position, it does not count control records. */
   deliveredTo: bigint | null = null
+  /** Where the records of the latest handler call began. */
+  lastCallFrom: bigint | null = null
   /** The offset of the service's last `sendOffsets()`, until a later commit or the end of a rewind. */
   private inTransaction: bigint | null = null
   /** The group's offset when this member got the partition. */
@@ -132,6 +134,7 @@ export class CommittedOffset {
   delivering(from: bigint, to: bigint): void {
     const before = this.uncommittedFrom
     if (before === null || before < 0n || from < before) this.uncommittedFrom = from
+    this.lastCallFrom = from
     this.deliveredTo = to
     this.last = 'delivery'
   }

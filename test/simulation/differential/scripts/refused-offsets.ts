@@ -130,6 +130,23 @@ const timedChunks = withoutStock(async testbed => {
   expect(none, count => count === 1)
 })
 
+/** A call resolves each record before it writes that. Two of its transactions are refused, and no new records come. */
+const resolvesFirst = withoutStock(async testbed => {
+  const { sim, start, expelAndWait, expect } = world(testbed, { records: 10 })
+  const faults: Record<number, () => unknown> = { 2: once(() => expelAndWait(3000)), 6: once(() => expelAndWait(3000)) }
+  await start(write => ({
+    async eachBatch(payload) {
+      for (const row of rowsOf(payload)) {
+        payload.resolveOffset(String(row.offset))
+        await write([row], faults[row.offset])
+      }
+    },
+  }))
+  await sleep(25_000)
+  sim.check('committed', sim.committed[0], 10)
+  expect(none, count => count === 2)
+})
+
 /** A handler fills a buffer, and writes five of its records. That is refused, and the next five are written later. */
 const flushesInItsCall = (how: 'eachBatch logs' | 'eachMessage throws') =>
   withoutStock(async testbed => {
@@ -179,6 +196,7 @@ export default {
   'fencing: the rest of a buffer loses nothing if eachMessage throws it': flushesInItsCall('eachMessage throws'),
   'fencing: the rest of a buffer loses nothing if it is refused too, and retried': retriesOneHalf,
   'fencing: offsets count at once if the refusal has ended a call without a buffer': timedChunks,
+  'fencing: offsets count at once if a call resolves its records before it writes them': resolvesFirst,
   'fencing: offsets count again with the first new record': restBeforeRepeats('goes on'),
   'fencing: offsets count again when a call has gone back to the refused record': recordByRecord(5000),
   'fencing: a call that is refused before and after the rejoin repeats nothing': recordByRecord(0),
