@@ -38,7 +38,7 @@ export const isCompressed = (attributes: number): boolean => (attributes & codec
  *
  * kafkajs' own gzip codec sends each batch to the thread pool, which for a small batch costs more than inflating it. So
  * small batches are inflated on the main thread, which takes a third of the CPU time in the benchmark's row `json-gzip`.
- * kafkajs' codec gets only the others. Inflating them ahead in the pool would cost more CPU time and memory.
+ * kafkajs' codec gets only the others. Inflating small ones ahead in the pool would cost more CPU time and memory.
  */
 export async function decompressNext(
   first: StoredBatch,
