@@ -1,9 +1,16 @@
 // Which offsets count after a refused `sendOffsets()`: none that covers dropped records, and all of a correct service.
-import type { RunOptions } from '../../driver/service'
+import type { RunOptions, Service } from '../../driver/service'
 import { at, none, sleep, some, topic } from '../helpers'
 import { log, once, world } from '../producer-per-pod'
 import { type Scripts, withoutStock } from '../script'
 import { type Row, rowOf, rowsOf } from '../stores'
+
+/** Stops `pod`, and lets another one write whatever the group has not committed. */
+async function replace(pod: Service, start: ReturnType<typeof world>['start']) {
+  await pod.consumer.disconnect()
+  await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+  await sleep(15_000)
+}
 
 /** One flush is refused and dropped. The next comes when the pod has its partition again, but has not read it yet. */
 const restOfTheBuffer = withoutStock(async testbed => {
@@ -35,9 +42,7 @@ const restAfter = (event: 'a stop' | 'a CRASH' | 'one repeated record' | 'a seek
     if (event === 'a stop') await pod.consumer.stop()
     if (event === 'a seek') pod.consumer.seek(at(0))
     await sleep(500).then(() => write(buffer.splice(0, 5)))
-    await pod.consumer.disconnect()
-    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
-    await sleep(15_000)
+    await replace(pod, start)
     sim.check('refusals', failures.length, 1)
     sim.check('lost', database.lost, 0)
     sim.check('committed', sim.committed[0], 10)
@@ -67,9 +72,7 @@ const restBeforeRepeats = (next: 'is gone' | 'is refused again' | 'goes on') =>
       await sleep(1000).then(() => write(buffer.splice(0)))
       sim.check('committedByIt', await sleep(1000).then(() => sim.committed[0]), 11)
     }
-    await pod.consumer.disconnect()
-    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
-    await sleep(15_000)
+    await replace(pod, start)
     sim.check('refusals', failures.length, next === 'is refused again' ? 2 : 1)
     sim.check('lost', database.lost, 0)
   })
@@ -161,9 +164,7 @@ const flushesInItsCall = (how: 'eachBatch logs' | 'eachMessage throws') =>
         : { eachMessage: payload => add(rowOf(payload)) }
     })
     await sleep(10_000).then(() => write(buffer.splice(0, 5)))
-    await pod.consumer.disconnect()
-    await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
-    await sleep(15_000)
+    await replace(pod, start)
     sim.check('refusals', failures.length, 1)
     sim.check('lost', database.lost, 0)
   })
@@ -177,11 +178,33 @@ const retriesOneHalf = withoutStock(async testbed => {
   void dropOut(4000)
   for (const from of [0, 5]) await sleep(1500).then(() => write(buffer.slice(from, from + 5)).catch(log))
   await sleep(10_000).then(() => write(buffer.slice(5, 10)))
-  await pod.consumer.disconnect()
-  await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
-  await sleep(15_000)
+  await replace(pod, start)
   sim.check('refusals', failures.length, 2)
   sim.check('lost', database.lost, 0)
+})
+
+/**
+ * A timer writes the whole buffer, and a record arrives during the flush that is refused. The package cannot tell this
+ * from a kept rest, so a move before the next record repeats those since the last commit, and no earlier ones.
+ */
+const movesWhileInDoubt = withoutStock(async testbed => {
+  const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
+  const buffer: Row[] = []
+  const { pod, write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }))
+  await sleep(1000).then(() => write(buffer.splice(0, 4)))
+  const fault = async () => {
+    sim.send(0, 1)
+    await sleep(1000)
+    void dropOut(2000)
+  }
+  await write(buffer.splice(0), fault).catch(log)
+  await sleep(8000).then(() => write(buffer.splice(0)))
+  const repeatedBefore = database.repeated
+  await replace(pod, start)
+  sim.check('refusals', failures.length, 1)
+  sim.check('lost', database.lost, 0)
+  sim.check('repeatedByTheMove', database.repeated - repeatedBefore, count => count <= 7)
+  sim.check('committed', sim.committed[0], 11)
 })
 
 export default {
@@ -201,4 +224,5 @@ export default {
   'fencing: offsets count again when a call has gone back to the refused record': recordByRecord(5000),
   'fencing: a call that is refused before and after the rejoin repeats nothing': recordByRecord(0),
   'fencing: offsets count again when another pod has written the refused record': backInMidBatch,
+  'fencing: a move while offsets are left out repeats only the records since the last commit': movesWhileInDoubt,
 } satisfies Scripts
