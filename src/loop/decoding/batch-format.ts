@@ -30,4 +30,4 @@ export const firstBatchBytes = (batches: Buffer): number =>
   batches.length < batchAt.body ? 0 : batchAt.body + batches.readUInt32BE(batchAt.length)
 
 /** A DataView reads integers faster than a Buffer does. */
-export const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+export const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -1,3 +1,5 @@
+import { viewOf } from './batch-format'
+
 type Value = Buffer | null
 export type Headers = Record<string, Value | Value[]>
 
@@ -16,9 +18,13 @@ let knownBytes = 0
 export function headerName(name: string, bytes: Buffer, start: number, end: number): HeaderName {
   const earlier = known.get(name)
   if (earlier) return earlier
-  if (knownBytes >= maxKnownBytes) known.clear()
-  knownBytes = (known.size > 0 ? knownBytes : 0) + end - start
-  const field = new DataView(new Uint8Array(bytes.subarray(start, end)).buffer)
+  if (knownBytes >= maxKnownBytes) {
+    known.clear()
+    knownBytes = 0
+  }
+  knownBytes += end - start
+  // A copy, because a view would keep the whole Fetch response alive.
+  const field = viewOf(new Uint8Array(bytes.subarray(start, end)))
   // A string that comes from an object's keys is the one that V8 itself uses for that property, and needs no lookup.
   return known.set(name, { name: Object.keys({ [name]: 0 })[0]!, field }).get(name)!
 }

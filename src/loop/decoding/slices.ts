@@ -28,7 +28,8 @@ export class Slice {
 /** What the headers of a slice's record batches tell. */
 interface Headers {
   size: number | null
-  /** The first offsets of the aborted batches. Undefined if a handler gets all records, so none is a control record. */
+  hasControlRecords?: boolean
+  /** The first offsets of the aborted batches. */
   aborted?: Set<string>
 }
 
@@ -42,13 +43,13 @@ export function sliceRecords(
   minRecords: number,
   decode: (batches: Buffer) => Promise<DecodedMessage[]>,
 ): Slice[] {
-  const sliceOf = (batches: Buffer, { size, aborted }: Headers): Slice =>
+  const sliceOf = (batches: Buffer, { size, hasControlRecords, aborted }: Headers): Slice =>
     new Slice(size, async () => {
       const rawMessages = await decode(batches)
       const messagesWithinOffset = size === null ? from(fetchOffset, rawMessages) : rawMessages
       const isShown = ({ isControlRecord, batchContext }: DecodedMessage) =>
-        !isControlRecord && (aborted!.size === 0 || !aborted!.has(batchContext!.firstOffset))
-      const messages = aborted ? messagesWithinOffset.filter(isShown) : messagesWithinOffset
+        !isControlRecord && !aborted?.has(batchContext!.firstOffset)
+      const messages = hasControlRecords || aborted ? messagesWithinOffset.filter(isShown) : messagesWithinOffset
       return { rawMessages, messagesWithinOffset, messages }
     })
   if (isLegacy(records)) return [sliceOf(records, { size: null })]
@@ -69,7 +70,7 @@ export function sliceRecords(
       isBefore &&= int64At(view, at) < fetchOffset
       if (isBefore) headers.size = null
       if (isAborted(at)) (headers.aborted ??= new Set()).add(String(int64At(view, at)))
-      else if (view.getInt16(at + batchAt.attributes) & flags.control) headers.aborted ??= new Set()
+      else if (view.getInt16(at + batchAt.attributes) & flags.control) headers.hasControlRecords = true
       else if (headers.size !== null) headers.size += count
       total += count
       at = end

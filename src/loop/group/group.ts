@@ -16,7 +16,7 @@ export interface Habits {
   /** By partition, the offset before which records would not come again, and since when (see `Fence`). */
   readonly unrepeatable: Map<string, Readonly<{ end: bigint; at: number }>>
   /**
-   * By partition, the end of the records that the service may have had in a buffer when it lost them (see `Fence`).
+   * By partition, the end of the records that the service may have had in a buffer when it lost the partition.
    * `isTwice` is true if another `PartitionState` than that with `index` has left records there too.
    */
   readonly buffered: Map<string, Readonly<{ end: number; index: number; isTwice: boolean }>>

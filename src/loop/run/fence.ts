@@ -42,9 +42,8 @@ export class Fence {
     const runs = loops.map(({ run }) => run)
     const topics = request.topics.map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.filter(
-        ({ partition, offset }) =>
-          !this.refusedOffsets.isInDoubt(request.groupId, nameOf(topic, partition), Number(offset), runs),
+      partitions: partitions.filter(({ partition, offset }) =>
+        this.refusedOffsets.admit(request.groupId, nameOf(topic, partition), Number(offset), runs),
       ),
     }))
     return { ...request, topics }

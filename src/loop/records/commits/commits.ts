@@ -5,6 +5,7 @@ import { describeError } from '../../../support/errors'
 import { now } from '../../../support/timing'
 import type { PartitionState } from '../partition-state'
 import type { RunState } from '../state'
+import { noteBuffered } from './buffered'
 import { CommitLimits } from './commit-limits'
 import { CommitQueue, offsetOf } from './commit-queue'
 import { type CommittedOffset, min, noOffset } from './committed-offset'
@@ -36,17 +37,7 @@ export class Commits {
   resolve(state: PartitionState, position: bigint): void {
     state.cursor.resolved(position)
     this.markDirty(state)
-    if (state.partition.phase === 'gone') this.noteBuffered(state, position)
-  }
-
-  /** If calls have ended without a commit of their records, the service may have a buffer that outlasts its calls. */
-  private noteBuffered({ name, index, committed }: PartitionState, endedTo: bigint | null): void {
-    const { offsetOrInitial, deliveredTo } = committed
-    if (deliveredTo === null || min(endedTo ?? deliveredTo, deliveredTo) <= (offsetOrInitial ?? noOffset)) return
-    const { buffered } = this.run.habits
-    const earlier = buffered.get(name) ?? { end: 0, index, isTwice: false }
-    const isTwice = earlier.isTwice || earlier.index !== index
-    buffered.set(name, { end: Math.max(Number(deliveredTo), earlier.end), index, isTwice })
+    if (state.partition.phase === 'gone') noteBuffered(this.run.habits, state, position)
   }
 
   private markDirty(state: PartitionState): void {
@@ -192,7 +183,7 @@ export class Commits {
   /** Called when the member has given up or lost the partition. */
   drop(state: PartitionState): void {
     const { lastCallFrom } = this.refreshed(state)
-    this.noteBuffered(state, this.run.turns.has(state.name) ? lastCallFrom : state.cursor.position)
+    noteBuffered(this.run.habits, state, this.run.turns.has(state.name) ? lastCallFrom : state.cursor.position)
     this.dirty.delete(state)
     this.maybeUncommitted.delete(state)
     this.limits.recount(state)
