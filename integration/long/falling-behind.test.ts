@@ -221,7 +221,7 @@ test.concurrent(
     const options = { metrics: prometheusMetrics({ client, registry }) }
     const server = createServer(async (_, response) => response.end(await registry.metrics()))
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-    const { prometheus, series } = await spawnPrometheus([(server.address() as AddressInfo).port])
+    const { prometheus, series } = await spawnPrometheus([(server.address() as AddressInfo).port], '15s')
     closers.push(() => prometheus.end('SIGKILL').then(() => server.close()))
 
     const spare = await open('spare', 3, options)
@@ -245,7 +245,12 @@ test.concurrent(
 
     const alerts = 'ALERTS{alertname=~"ConsumerFallsBehind|ConsumerBusierThanGroup"}'
     const fires = async () => (await series(alerts)).some(({ labels }) => labels.alertstate === 'firing')
-    await until('an alert', fires, minutes(15))
+    await until('an alert', fires, minutes(15)).catch(async error => {
+      // The gauge should change once, and `up` never.
+      for (const name of ['kafka_consumer_falling_behind_partitions', 'up'])
+        say(`changes of ${name}: ${JSON.stringify(await series(`changes(${name}[1h])`))}`)
+      throw error
+    })
     const raised = await series(`count by (alertname, group_id) (count_over_time(${alerts}[1h]))`)
     expect(raised.map(({ labels }) => labels)).toEqual([{ alertname: 'ConsumerFallsBehind', group_id: behind.topic }])
   },

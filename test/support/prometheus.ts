@@ -7,12 +7,17 @@ import { spawnWatched, temporaryDirectory } from './watchdog'
 
 export const prometheusBin = findingOf('Prometheus').location
 
-/** Starts Prometheus, which scrapes `ports` and evaluates the example's alert rules every second. */
-export async function spawnPrometheus(ports: number[]) {
+/**
+ * Starts Prometheus, which scrapes `ports` and evaluates the example's alert rules every second.
+ *
+ * @param scrapeEvery is also the limit for a scrape. A target that stands still for two such intervals can restart the
+ *   wait of a pending alert, so a test that waits for minutes needs more than a second on a busy machine.
+ */
+export async function spawnPrometheus(ports: number[], scrapeEvery = '1s') {
   const cwd = temporaryDirectory('prometheus')
   const targets = ports.map(port => `127.0.0.1:${port}`)
   const config = {
-    global: { scrape_interval: '1s', evaluation_interval: '1s' },
+    global: { scrape_interval: scrapeEvery, scrape_timeout: scrapeEvery, evaluation_interval: '1s' },
     rule_files: [join(root, 'examples/monitoring/prometheus/alerts.yml')],
     scrape_configs: [{ job_name: 'consumers', static_configs: [{ targets }] }],
   }
