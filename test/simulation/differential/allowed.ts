@@ -196,4 +196,9 @@ export const worseThanRelease: Admitted[] = [
     ceilings: { stopMs: [2.4, 1000] },
     needs: { defers: ['queue'], commits: ['store'] },
   },
+  {
+    name: 'a pod that its listener used to leave paused now retries a failing partition, and so fetches it again',
+    ceilings: { fetchedKb: [1.45, 300] },
+    needs: { listens: ['commits and pauses'], fails: ['one partition'] },
+  },
 ]
