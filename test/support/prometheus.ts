@@ -8,7 +8,7 @@ import { spawnWatched, temporaryDirectory } from './watchdog'
 export const prometheusBin = findingOf('Prometheus').location
 
 /**
- * Starts Prometheus, which scrapes `ports` and evaluates the example's alert rules every second.
+ * Starts Prometheus with `ports` as its targets. It evaluates the example's alert rules every second.
  *
  * @param scrapeEvery is also the limit for a scrape. A target that stands still for two such intervals can restart the
  *   wait of a pending alert, so a test that waits for minutes needs more than a second on a busy machine.

@@ -1,6 +1,6 @@
 // Which offsets count after a refused `sendOffsets()`: none that covers dropped records, and all of a correct service.
 import type { RunOptions, Service } from '../../driver/service'
-import { at, none, sleep, some, topic } from '../helpers'
+import { at, below, none, sleep, some, topic } from '../helpers'
 import { log, once, world } from '../producer-per-pod'
 import { type Scripts, withoutStock } from '../script'
 import { type Row, rowOf, rowsOf } from '../stores'
@@ -203,7 +203,7 @@ const movesWhileInDoubt = withoutStock(async testbed => {
   await replace(pod, start)
   sim.check('refusals', failures.length, 1)
   sim.check('lost', database.lost, 0)
-  sim.check('repeatedByTheMove', database.repeated - repeatedBefore, count => count <= 7)
+  sim.check('repeatedByTheMove', database.repeated - repeatedBefore, below(8))
   sim.check('committed', sim.committed[0], 11)
 })
 
