@@ -5,9 +5,12 @@ import type { Broker, MetadataResponse } from '../../cluster/requests'
 import { Coordinator } from '../../loop/group/coordinator'
 import { fakeCluster, groupOf, inspect, inspectJson, refuse } from '../testing/fake-broker'
 import { run } from '../testing/run'
+import { GroupConnection } from './connection'
+import { readGroup } from './live-group'
 
 const stable = groupOf({ a: { topics: ['t'], assigned: { t: [1] } } }, 'sticky')
 const dead = { ...groupOf({}), state: 'Dead' }
+const empty = { ...groupOf({}), state: 'Empty' }
 const rebalancing = { ...stable, protocol: '', state: 'PreparingRebalance' }
 
 /** Fakes a cluster whose DescribeGroups gives the `responses` in order, then repeats the last. Numbers are errors. */
@@ -54,6 +57,26 @@ test('doubts a group’s absence if the time runs out during a failover', async 
   const lagging = { leader: 2, leaderEpoch: 0, isUnderReplicated: true }
   jest.spyOn(Cluster.prototype, 'partitions').mockReturnValue([lagging])
   expect((await inspectJson('--timeout 2000')).error?.message).toMatch(/^no group "g".*may be wrong.*new coordinator/)
+})
+
+test.each([
+  ['has members once its new coordinator has caught up', [empty, empty, stable], true, 'Stable', 3],
+  ['is empty while a broker stays down', [empty], true, 'Empty', 7],
+  ['is empty in a sound cluster', [empty], false, 'Empty', 1],
+])('shows a group that %s', async (_, responses, isUnderReplicated, state, requests) => {
+  const describeGroups = jest.spyOn(responding(responses), 'describeGroups')
+  jest.spyOn(Coordinator.prototype, 'sleep').mockResolvedValue()
+  jest.spyOn(Cluster.prototype, 'partitions').mockReturnValue([{ leader: 2, leaderEpoch: 0, isUnderReplicated }])
+  expect([(await inspectJson()).group!.state, describeGroups.mock.calls.length]).toEqual([state, requests])
+})
+
+test('doubts an empty group after NOT_COORDINATOR, but not again at the next poll', async () => {
+  responding([empty, stable, empty, stable])
+  const connection = new GroupConnection({ groupId: 'g', timeoutMs: 30_000, client: { brokers: ['a:1'] } })
+  await refuse(16)().catch(error => connection.coordinator.failed(error))
+  const states = [(await readGroup(connection, [])).state, (await readGroup(connection, [])).state]
+  connection.close()
+  expect(states).toEqual(['Stable', 'Empty'])
 })
 
 test('shows a group that does not become stable in time without assignments, and predicts nothing', async () => {

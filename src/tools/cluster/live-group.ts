@@ -43,6 +43,13 @@ export function readGroup(connection: GroupConnection, extraTopics: string[], ms
 const minAttemptsIfDead = 5
 
 /**
+ * For a moment, a new coordinator can also report a group's earlier state, `Empty`. After a sign of a failover, that
+ * state is accepted only at this attempt, after about 2.5 s. The wait is short because a group that really is empty
+ * pays it too, at each command while a broker is down. A replica that hangs for longer can still cause a false Empty.
+ */
+const attemptsIfEmpty = 7
+
+/**
  * After a failover, the new coordinator reports an existing group as Dead until the replicas of __consumer_offsets have
  * caught up. So Dead is not believed while any replica of that topic is out of sync.
  */
@@ -50,8 +57,8 @@ const mayBeFailingOver = (cluster: GroupConnection['cluster']): boolean =>
   cluster.partitions(offsetsTopic).some(({ isUnderReplicated }) => isUnderReplicated)
 
 /**
- * Sends DescribeGroups. While the group is rebalancing, or may be reported as `Dead` by mistake, repeats the request
- * for up to half of the time that remains until `end`.
+ * Sends DescribeGroups. While the group is rebalancing, or may be reported as `Dead` or `Empty` by mistake, repeats
+ * the request for up to half of the time that remains until `end`.
  */
 export async function describeWhenStable(
   { cluster, coordinator }: GroupConnection,
@@ -62,10 +69,16 @@ export async function describeWhenStable(
   for (let attempts = 1; ; attempts++) {
     const { groups } = await coordinator.sendWithRetries(broker => broker.describeGroups({ groupIds }))
     const { state } = groups[0]!
-    const mayBeWrong = () => attempts < minAttemptsIfDead || mayBeFailingOver(cluster)
+    const mayChange =
+      /Rebalance/.test(state) ||
+      (state === 'Dead' && (attempts < minAttemptsIfDead || mayBeFailingOver(cluster))) ||
+      (state === 'Empty' && attempts < attemptsIfEmpty && (coordinator.mayHaveReloaded || mayBeFailingOver(cluster)))
     waitUntil ??= (performance.now() + end) / 2
-    const mayChange = /Rebalance/.test(state) || (state === 'Dead' && mayBeWrong())
-    if (!mayChange || performance.now() > waitUntil) return groups[0]!
+    if (!mayChange || performance.now() > waitUntil) {
+      // The live page keeps its connection, and must not wait for this failover at each later poll.
+      coordinator.mayHaveReloaded = false
+      return groups[0]!
+    }
     void cluster.refresh()
     await coordinator.sleep(Math.min(backoffMs(attempts), waitUntil - performance.now()))
   }
