@@ -49,6 +49,13 @@ test('small batches are inflated together, as many as fit', async () => {
   expect(inflated.map(String)).toEqual([records, 'x', all[0]].map(String))
 })
 
+test.each([1, 2])('batches that gzip has made larger are read, if %i of them would just fit inflated', async count => {
+  const all = Array.from({ length: count }, (_, byte) => Buffer.alloc(maxInflatedBytes / count, byte))
+  const [first, ...following] = all.map(bytes => gzipSync(bytes, { level: 0 }))
+  const inflated = await decompressAll(first!, ...following)
+  expect(inflated.map(String)).toEqual([String(all[0])])
+})
+
 test.each([8, 64])(
   "with a buffer pool of %i KiB, a handler can transfer a small batch to a worker if it can with kafkajs' codec",
   async kib => {

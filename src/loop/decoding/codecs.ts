@@ -11,7 +11,7 @@ const stockDecompress = 'asyncdecompress(buffer){returnawaitunzip(buffer)}'
 /** The latest method that had this source. */
 let unpatched: unknown = null
 
-/** The most that the main thread inflates at once, by the inflated size. That takes about a millisecond. */
+/** The most that the main thread inflates at once, by `roomFor()`. That takes about a millisecond. */
 export const maxInflatedBytes = 256 * 1024
 /**
  * For how long the main thread may inflate batches in one iteration of the event loop. `eachMessage` yields a little
@@ -23,6 +23,8 @@ export const budgetMs = 6
 let budgetEndsAt: number | undefined
 /** Resolves when the last call of `withinBudget()` has had its turn. */
 let lastTurn: Promise<unknown> = Promise.resolve()
+/** Where batches are joined for zlib. Reusing it saves 3 % of the CPU time in the benchmark's row `json-gzip`. */
+let joined: Buffer | undefined
 
 /** A record batch's attributes, and its records as they are stored. */
 export interface StoredBatch {
@@ -46,7 +48,7 @@ export async function decompressNext(
   codecOf: CodecLookup,
 ): Promise<Buffer[]> {
   const { codec, isStockGzip } = codecOf(first.attributes)
-  const isSmall = isStockGzip && inflatedSize(first) <= maxInflatedBytes
+  const isSmall = isStockGzip && roomFor(first) <= maxInflatedBytes
   const inflated = isSmall ? await withinBudget(() => inflateTogether(first, following)) : undefined
   return inflated ?? [codec ? await codec.decompress(first.bytes) : first.bytes]
 }
@@ -83,6 +85,9 @@ function isPatched({ decompress }: Codec): boolean {
 const inflatedSize = ({ attributes, bytes }: StoredBatch) =>
   isGzip(attributes) && bytes.length > 4 ? bytes.readUInt32LE(bytes.length - 4) : Number.POSITIVE_INFINITY
 
+/** gzip makes tiny or random records larger, and the stored bytes have to fit into `joined`. */
+const roomFor = (batch: StoredBatch) => Math.max(inflatedSize(batch), batch.bytes.length)
+
 /**
  * Inflates as many batches as fit into `maxInflatedBytes`. Setting zlib up takes longer than inflating a small batch,
  * so they are joined into one gzip file of several members.
@@ -91,13 +96,14 @@ const inflatedSize = ({ attributes, bytes }: StoredBatch) =>
  */
 function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): Buffer[] | undefined {
   const batches = [first]
-  let size = inflatedSize(first)
+  let room = roomFor(first)
   for (const batch of following) {
-    if (size + inflatedSize(batch) > maxInflatedBytes) break
-    size += inflatedSize(batch)
+    room += roomFor(batch)
+    if (room > maxInflatedBytes) break
     batches.push(batch)
   }
-  const inflated = inflateExactly(Buffer.concat(batches.map(({ bytes }) => bytes)), size)
+  const size = batches.reduce((sum, batch) => sum + inflatedSize(batch), 0)
+  const inflated = inflateExactly(join(batches), size)
   if (!inflated) return undefined
   // As in kafkajs, each batch gets memory of its own, which a handler can transfer to a worker. But if Node's shared
   // pool is so large that it holds zlib's default chunks, it may hold these too.
@@ -110,6 +116,17 @@ function inflateTogether(first: StoredBatch, following: Iterable<StoredBatch>): 
   })
   free(inflated)
   return parts
+}
+
+/** The result is valid until the next call. */
+function join(batches: readonly StoredBatch[]): Buffer {
+  joined ??= Buffer.allocUnsafeSlow(maxInflatedBytes)
+  let at = 0
+  for (const { bytes } of batches) {
+    joined.set(bytes, at)
+    at += bytes.length
+  }
+  return joined.subarray(0, at)
 }
 
 /** Returns undefined unless zlib reads all the bytes, and makes `size` bytes of them. */
