@@ -52,7 +52,7 @@ const assumptions = {
     ...['requestQueue.requestTimeout', 'requestQueue.enforceRequestTimeout', 'requestQueue.maxInFlightRequests'],
   ],
   broker: ['allowAutoTopicCreation', 'authenticationTimeout'],
-  producerBroker: ['txnOffsetCommit', 'lookupRequest', 'versions', 'rootLogger'],
+  producerBroker: ['txnOffsetCommit', 'endTxn', 'lookupRequest', 'versions', 'rootLogger'],
   encoder: ['Int16', 'Int32', 'Int64', 'UVarInt', 'UVarIntString', 'UVarIntArray'].map(type => `write${type}`),
   runner: [
     ...['start', 'stop', 'commitOffsets', 'onCrash', 'retrier', 'logger.error'],

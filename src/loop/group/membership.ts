@@ -62,6 +62,8 @@ export class Membership {
   revokedAllAt = Number.POSITIVE_INFINITY
   /** True if the membership was lost since the last round. The next round's report counts all partitions as gained. */
   wasLost = false
+  /** How often the membership was lost. */
+  losses = 0
   /** Notified at a change of `state`, a request to rejoin, a handler's return, an acknowledged heartbeat and a stop. */
   readonly changed = new Condition()
   /** The heartbeat loop sleeps on this between heartbeats, so `notify()` makes it send the next one at once. */
@@ -204,6 +206,11 @@ export class Membership {
     this.joinError = null
     this.wasLost = false
     this.revokedAllAt = Number.POSITIVE_INFINITY
+  }
+
+  lost(): void {
+    this.wasLost = true
+    this.losses++
   }
 
   noteStable(sentAt: number): void {

@@ -81,7 +81,7 @@ export class Recovery {
     const { coordinator, partitions, reporter } = this.group
     if (this.membership.isInRound) coordinator.abortJoin()
     coordinator.generation = -1
-    this.membership.wasLost = true
+    this.membership.lost()
     if (partitions.held.length > 0) reporter.lost(reason, partitions.held.length)
     this.handOver.lost()
     this.ownership.lose()

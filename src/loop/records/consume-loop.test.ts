@@ -7,7 +7,7 @@ import { durationOf, fakeRun, type Options, records } from './testing/fake-run'
 /** A loop that has not started, with partition 0 of the topics `t` and `u`. */
 function start(options?: Options) {
   const fake = fakeRun(options)
-  const group = { ...fake, habits: fake.run.habits }
+  const group = { ...fake, habits: fake.run.habits, unrepeatable: fake.run.unrepeatable }
   const loop = new ConsumeLoop(fake.service, fake.run.membership, group as never, fake.crash)
   const partitions = ['t', 'u'].map(topic => Object.assign(new Partition(topic, 0), { phase: 'active' }) as Partition)
   loop.assigned(partitions)
@@ -58,7 +58,14 @@ test('a stop closes the fetch connections and commits at once, and waits for the
   await pass()
   loop.starts.committedFound(state, 0n)
   loop.commits.resolve(state, 5n)
-  loop.run.turns.set(state.name, { state, startedAt: 0, progressAt: 0, pendingCommits: 0, pendingHeartbeats: 0 })
+  loop.run.turns.set(state.name, {
+    state,
+    startedAt: 0,
+    progressAt: 0,
+    pendingCommits: 0,
+    pendingHeartbeats: 0,
+    isLate: false,
+  })
   const stopped = loop.stop()
   expect([close.mock.calls.length, sentCommits()]).toEqual([4, ['0@5']])
   setTimeout(() => {

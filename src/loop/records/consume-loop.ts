@@ -4,6 +4,7 @@ import type { Group } from '../group/group'
 import type { PartitionConsumer } from '../group/member-interfaces'
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
+import { OwnTransactions } from '../transactions/own-transactions'
 import { Commits } from './commits/commits'
 import { Fetcher } from './fetching/fetcher'
 import { Hangs } from './handling/hangs'
@@ -13,7 +14,6 @@ import { Lags } from './lags'
 import { makeLastCommits } from './last-commits'
 import { PartitionState } from './partition-state'
 import { OffsetLookups } from './positions/offset-lookups'
-import { OwnTransactions } from './positions/own-transactions'
 import { PositionValidation } from './positions/position-validation'
 import { Rewinds } from './positions/rewinds'
 import { Seeks } from './positions/seeks'
@@ -56,8 +56,19 @@ export class ConsumeLoop implements PartitionConsumer {
     // `update()` starts the handlers, so it is bound to `consumer.run()`'s async context. Otherwise a handler would
     // inherit the AsyncLocalStorage values of whatever woke the loop, such as an HTTP request that called `resume()`.
     const update = AsyncResource.bind(this.update)
-    const { cluster, coordinator, reporter, habits, inBackground } = group
-    this.run = new RunState(service, membership, cluster, coordinator, reporter, habits, inBackground, update, crash)
+    const { cluster, coordinator, reporter, habits, unrepeatable, inBackground } = group
+    this.run = new RunState(
+      service,
+      membership,
+      cluster,
+      coordinator,
+      reporter,
+      habits,
+      unrepeatable,
+      inBackground,
+      update,
+      crash,
+    )
     this.retries = new Retries(this.run)
     this.commits = new Commits(this.run)
     this.starts = new Starts(this.run, this.commits)

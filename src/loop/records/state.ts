@@ -5,8 +5,9 @@ import { Alarm } from '../../support/alarm'
 import type { InBackground } from '../../support/background'
 import { now, timers } from '../../support/timing'
 import type { Coordinator } from '../group/coordinator'
-import type { Habits } from '../group/group'
 import type { Membership } from '../group/membership'
+import type { Habits } from '../habits'
+import type { Unrepeatable } from '../transactions/unrepeatable'
 import { CommitMetadata } from './commits/commit-metadata'
 import type { PartitionState } from './partition-state'
 import type { Service } from './service'
@@ -22,6 +23,8 @@ export interface Turn {
   readonly state: PartitionState
   /** When the turn began, which is also the first value of `progressAt`. */
   readonly startedAt: number
+  /** Whether the turn goes on although the member has dropped out of its group, and so has lost the partition. */
+  readonly isLate: boolean
   /** When the handler last made progress, such as finishing a record, calling `heartbeat()` or completing a commit. */
   progressAt: number
   /** How many manual commits of this partition are pending. A handler that waits for one does not count as stuck. */
@@ -69,6 +72,7 @@ export class RunState {
     readonly coordinator: Coordinator,
     readonly reporter: Reporter,
     readonly habits: Habits,
+    readonly unrepeatable: Unrepeatable,
     readonly inBackground: InBackground,
     /** One pass of the consume loop: starts the offset lookups, Fetch requests and handlers that are due. */
     private readonly update: (changed: readonly PartitionState[], isAll: boolean) => void,

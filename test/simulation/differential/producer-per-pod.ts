@@ -1,5 +1,5 @@
 // The parts of a transactional service with one producer for each pod, and the faults that remove it from its group.
-import type { Producer } from 'kafkajs'
+import type { Offsets, Producer } from 'kafkajs'
 import type { RunOptions, Service, ServiceOptions } from '../driver/service'
 import { errors } from '../kafka/protocol'
 import { none, quick, sleep, topic } from './helpers'
@@ -10,6 +10,9 @@ import type { Setup } from './testbed'
 export type Write = (rows: Row[], beforeOffsets?: () => unknown) => Promise<void>
 export type Count = (count: number) => boolean
 export const log = () => {}
+
+/** With this callback, transactions outside a handler call are fenced too. */
+export const hasCallback = { assignor: { onPartitionsLost: log } }
 
 export function world(testbed: Parameters<Script>[0], setup: Setup = {}) {
   const { sim, database } = withDatabase(testbed, setup)
@@ -61,6 +64,19 @@ export function world(testbed: Parameters<Script>[0], setup: Setup = {}) {
     sim.check('crashes', sim.crashes, none)
   }
   return { sim, database, failures, writer, start, dropOut, expelAndWait, expect }
+}
+
+/** One transaction, with one `sendOffsets()` for each of `offsets`. */
+export async function transact(pod: Service, id: string, offsets: () => Offsets[], before: () => unknown = log) {
+  const transaction = await (await pod.producer(id)).transaction()
+  try {
+    await before()
+    for (const each of offsets()) await transaction.sendOffsets({ consumerGroupId: 'group', ...each })
+  } catch (error) {
+    await transaction.abort()
+    throw error
+  }
+  await transaction.commit()
 }
 
 /** Returns a function that calls `action` only the first time. */

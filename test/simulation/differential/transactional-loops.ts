@@ -2,7 +2,7 @@
 import type { EachBatchPayload } from 'kafkajs'
 import type { Service } from '../driver/service'
 import { createRandom, mix, type Random } from '../runtime/random'
-import { range, sleep, topic } from './helpers'
+import { at, range, sleep, topic } from './helpers'
 import type { Script } from './script'
 import {
   type Database,
@@ -26,6 +26,10 @@ export interface Loop {
   per?: 'batch' | 'record'
   /** Sends `uncommittedOffsets()`, instead of the offset after the transaction's own records. */
   sendsUncommitted?: boolean
+  /** At the end of a batch, sends `batch.lastOffset() + 1`, which also covers the markers after its last record. */
+  sendsLastOffset?: boolean
+  /** Records without output need no transaction. By default, all have output. */
+  hasOutput?(row: Row): boolean
   /** The default is false. */
   autoCommit?: boolean
   concurrency?: number
@@ -36,17 +40,20 @@ export interface Loop {
 /** Starts `service` with one producer for each partition. `output` gets the records of each committed transaction. */
 export async function startLoop(service: Service, output: Pick<Database, 'write'>, loop: Loop): Promise<Service> {
   const producers = await Promise.all(service.sim.cluster.partitions.map(({ id }) => service.producer(String(id))))
+  const hasOutput = loop.hasOutput ?? (() => true)
 
   async function transact(payload: EachBatchPayload, rows: Row[]) {
     const transaction = await producers[payload.batch.partition]!.transaction()
-    const offsets = () =>
-      loop.sendsUncommitted ? payload.uncommittedOffsets() : { topics: [{ topic, partitions: offsetsAfter(...rows) }] }
+    const { batch } = payload
+    const endsBatch = loop.sendsLastOffset && String(rows.at(-1)!.offset) === batch.messages.at(-1)!.offset
+    const partitions = endsBatch ? [at(Number(batch.lastOffset()) + 1, batch.partition)] : offsetsAfter(...rows)
+    const offsets = () => (loop.sendsUncommitted ? payload.uncommittedOffsets() : { topics: [{ topic, partitions }] })
     const actions: Record<Step, () => unknown> = {
       work: () => loop.work(payload),
       resolve: () => payload.resolveOffset(String(rows.at(-1)!.offset)),
       send: () => transaction.sendOffsets({ consumerGroupId: 'group', ...offsets() }),
       heartbeat: payload.heartbeat,
-      commit: () => transaction.commit().then(() => output.write(...rows)),
+      commit: () => transaction.commit().then(() => output.write(...rows.filter(hasOutput))),
     }
     try {
       for (const step of loop.order) await actions[step]()
@@ -62,12 +69,13 @@ export async function startLoop(service: Service, output: Pick<Database, 'write'
     partitionsConsumedConcurrently: loop.concurrency ?? 1,
     async eachBatch(payload) {
       const rows = rowsOf(payload)
-      for (const covered of loop.per === 'record' ? rows.map(row => [row]) : [rows]) await transact(payload, covered)
+      for (const covered of loop.per === 'record' ? rows.map(row => [row]) : [rows])
+        if (covered.some(hasOutput)) await transact(payload, covered)
     },
   })
 }
 
-type Drawn = Required<Omit<Loop, 'work' | 'onFailure'>>
+type Drawn = Required<Omit<Loop, 'work' | 'onFailure' | 'hasOutput'>> & { skips: boolean }
 
 const isInOrder = ({ order }: Drawn, ...some: Step[]) =>
   order.filter(step => some.includes(step)).join() === some.join()
@@ -90,6 +98,12 @@ function isCorrect(loop: Drawn): boolean {
 const overwritesItsCommit = (loop: Drawn) =>
   loop.autoCommit && loop.per === 'record' && isInOrder(loop, 'commit', 'heartbeat', 'resolve')
 
+/**
+ * Whether a record without output can let a late call through, as docs/guarantees.md says: `autoCommit` commits it outside
+ * a transaction, or it looks like a buffered record of another worker.
+ */
+const mayBeUnfenced = (loop: Drawn) => loop.skips && (loop.autoCommit || loop.concurrency > 1)
+
 function drawLoop(random: Random): Drawn {
   const left = [...steps]
   const loop = {
@@ -98,11 +112,30 @@ function drawLoop(random: Random): Drawn {
     sendsUncommitted: random.chance(0.4),
     autoCommit: random.chance(0.5),
     concurrency: random.pick([1, 1, 4]),
+    sendsLastOffset: random.chance(0.6),
+    skips: random.chance(0.4),
   }
   // Between 'resolve' and 'commit', the position and the committed offset disagree. So a heartbeat is drawn
   // there more often.
   const isExposed = loop.order.filter(step => step !== 'work' && step !== 'send')[1] === 'heartbeat'
   return isCorrect(loop) && (isExposed || random.chance(0.3)) ? loop : drawLoop(random)
+}
+
+/** Sends three records to the next partition every `ms`, until `end()`. `rows` has those that a consumer gets. */
+function feed(sim: Testbed, random: Random, ms: number, inTransactions: boolean) {
+  const rows: Row[] = []
+  function send(partition: number) {
+    const { end } = sim.partition(partition)
+    const marker = inTransactions && random.chance(0.2) ? 'abort' : 'commit'
+    sim.send(partition, 3, inTransactions ? { producer: 7 } : {})
+    if (inTransactions) sim.send(partition, 1, { producer: 7, marker })
+    if (marker === 'commit') rows.push(...range(3).map(index => ({ partition, offset: end + index })))
+  }
+  const { length } = sim.cluster.partitions
+  let turn = 0
+  for (; turn <= 2 * length; turn++) send(turn % length)
+  const timer = setInterval(() => send(turn++ % length), ms)
+  return { rows, end: () => clearInterval(timer) }
 }
 
 const sessionTimeout = 30_000
@@ -130,6 +163,7 @@ export const randomLoop =
       partitions: random.int(2, 4),
       // A call of more than 3 s is interrupted if rebalance events wait for it.
       workMs: random.pick(loop.per === 'batch' ? [200, 1000, 5000, 8000] : [200, 700, 1500]),
+      inTransactions: random.chance(0.5),
       abortMs: random.pick([0, 0, 2000]),
       revokedMs: random.pick([0, 0, 200]),
       listener: random.chance(0.6) && random.pick(['REBALANCING', 'GROUP_JOIN'] as const),
@@ -145,24 +179,36 @@ export const randomLoop =
     const { assigner, partitions, workMs, revokedMs, listener } = spec
     const twoOwners = 'a call goes on with its batch after its pod has dropped out, and its transaction is refused'
     const breaks = { ...judgedByDatabase, ...(spec.visits.some(({ fault }) => fault) && { twoOwners }) }
-    const { sim, database } = withDatabase(testbed, { assigner, partitions, records: 6, breaks })
+    const { sim, database } = withDatabase(testbed, { assigner, partitions, breaks })
     sim.trace?.(JSON.stringify({ ...loop, ...spec }))
     const work = () => sleep(workMs * random.between(0.75, 1.25))
-    let interruptions = 0
+    const hasOutput = ({ offset }: Row) => !loop.skips || offset % 24 >= 12
+    let [interruptions, unfenced] = [0, 0]
     const onFailure = () => sleep(spec.abortMs).then(() => interruptions++)
     const start = () => {
       const service = withoutListeners(sim, {
         sessionTimeout,
         assignor: revokedMs ? { onPartitionsRevoked: () => sleep(revokedMs) } : {},
       })
+      const counted = new Set<unknown>()
+      function write(...rows: Row[]) {
+        const isOwn = (id: unknown) => String(id).endsWith(`-${rows[0]!.partition}`)
+        const line = service.lines.findLast(
+          each => each.event === 'transaction-unfenced' && isOwn(each.transactionalId),
+        )
+        if (line && !counted.has(line)) unfenced += rows.length
+        counted.add(line)
+        database.write(...rows)
+      }
       if (listener) service.on(listener, () => {})
       // A freeze stops only the timers that were set in the pod's process.
       return new Promise<Service>(resolve =>
-        service.process.run(() => resolve(startLoop(service, database, { ...loop, work, onFailure }))),
+        service.process.run(() => resolve(startLoop(service, { write }, { ...loop, work, onFailure, hasOutput }))),
       )
     }
 
-    const end = sim.stream(loop.per === 'batch' ? workMs / 2 : 3 * workMs, 3)
+    const { rows, end } = feed(sim, random, loop.per === 'batch' ? workMs / 2 : 3 * workMs, spec.inTransactions)
+    const lost = () => rows.filter(hasOutput).length - (database.rows.length - database.repeated)
     const members = [await start()]
     for (const { joinMs, leaveMs, leaver, fault, faultMs, victim } of spec.visits) {
       members.push(await sleep(joinMs).then(start))
@@ -170,10 +216,11 @@ export const randomLoop =
       await sleep(leaveMs).then(() => members.splice(leaver, 1)[0]!.consumer.disconnect())
     }
     await sleep(3000).then(end)
-    await sim.timeUntil(() => database.lost === 0, 180_000)
+    await sim.timeUntil(() => lost() === 0, 180_000)
     // Repeats can still be under way.
     await sleep(partitions * (1000 + workMs))
     // These are predicates, so that nothing is expected of stock kafkajs.
-    sim.check('lost', database.lost, lost => lost === 0)
-    sim.check('repeated', database.repeated, repeated => repeated <= (overwritesItsCommit(loop) ? interruptions : 0))
+    sim.check('lost', lost(), lost => lost === 0)
+    const admitted = (overwritesItsCommit(loop) ? interruptions : 0) + (mayBeUnfenced(loop) ? unfenced : 0)
+    sim.check('repeated', database.repeated, repeated => repeated <= admitted)
   }

@@ -55,8 +55,8 @@ export const plantedBugs: Record<string, Edit & { kind: string; inServices?: tru
     inServices: true,
   },
   'a transaction does not name its member': {
-    pattern: /if \(!loop\)/,
-    replacement: 'if (true)',
+    pattern: /function senderOf\(.*\) \{/,
+    replacement: '$& return undefined;',
     kind: 'the transactional loop',
     inServices: true,
   },

@@ -77,5 +77,10 @@ test('a handler may take the offset out of its message', async () => {
 test('the fence knows of all records that a manual commit covers', async () => {
   const fake = await start(({ offset }): unknown => offset === '7' && void commit(fake, 8), { autoCommit: false })
   await fake.handleAll()
-  expect(fake.run.habits.unrepeatable.get(fake.a.name)?.end).toBe(8n)
+  const causeAfter = (offset: bigint) => {
+    const offsets = new Map([[fake.a.name, offset]])
+    fake.run.unrepeatable.transactionCommitted(offsets)
+    return fake.run.unrepeatable.causeIn(offsets)
+  }
+  expect([causeAfter(7n), causeAfter(8n)]).toEqual(['committed', undefined])
 })

@@ -1,5 +1,5 @@
+import { OwnTransactions } from '../../transactions/own-transactions'
 import { OffsetLookups } from '../positions/offset-lookups'
-import { OwnTransactions } from '../positions/own-transactions'
 import { PositionValidation } from '../positions/position-validation'
 import { Rewinds } from '../positions/rewinds'
 import { type FakeRun, fakeRun, type LaterLookup, needLookup, type Options } from './fake-run'

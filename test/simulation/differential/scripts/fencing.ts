@@ -2,7 +2,7 @@
 import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { asStock, at, below, none, outcome, quick, range, sleep, some, topic } from '../helpers'
-import { type Count, log, once, type Write, world } from '../producer-per-pod'
+import { type Count, hasCallback, log, once, type Write, world } from '../producer-per-pod'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { type Row, rowOf, rowsOf, withoutListeners } from '../stores'
 import type { Setup } from '../testbed'
@@ -37,6 +37,8 @@ const removed =
 interface Buffered {
   /** Whether the records of a failed flush stay in the buffer. */
   retries?: true
+  /** Whether the service has `onPartitionsLost`, in which it empties its buffer. The default is true. */
+  clears?: boolean
   run?: RunOptions
   options?: ServiceOptions
   refusals?: Count
@@ -44,11 +46,15 @@ interface Buffered {
 
 /** A timer flushes a buffer. The pod drops out for 3 s. */
 const flushedByTimer =
-  ({ retries, run, options, refusals = some }: Buffered): Script =>
+  ({ retries, clears = true, run, options, refusals = some }: Buffered): Script =>
   async testbed => {
     const { sim, start, dropOut, expect } = world(testbed, { partitions: 2 })
     const buffer: Row[] = []
-    const { write } = await start(() => ({ ...run, eachMessage: payload => buffer.push(rowOf(payload)) }), options)
+    // The callback is slow, so that a flush comes first. Records that would not come again have to stay.
+    const onPartitionsLost = () => sleep(1000).then(() => refusals === some && buffer.splice(0))
+    const assignor = clears ? { onPartitionsLost } : {}
+    const eachMessage: RunOptions['eachMessage'] = payload => buffer.push(rowOf(payload))
+    const { write } = await start(() => ({ ...run, eachMessage }), { ...options, assignor })
     const end = sim.stream(100)
     void sleep(options?.fromBeginning === false ? 500 : 3500).then(() => dropOut(3000))
     void sleep(options?.fromBeginning === false ? 400 : 15_000).then(end)
@@ -76,7 +82,7 @@ const skipsARecord = (next: 'goes on' | 'stays idle') =>
     await sleep(15_000)
     sim.check('refusals', failures.length, 1)
     sim.check('written', database.rows.length, 2)
-    sim.check('warnings', pod.lines.filter(({ event }) => event === 'transaction-unfenced').length, 1)
+    sim.check('warnings', pod.lines.filter(({ event }) => event === 'transaction-unfenced').length, 0)
   })
 
 /** The input is written in transactions, so `autoCommit` commits past markers, which no `sendOffsets()` covers. */
@@ -100,7 +106,8 @@ const committedBuffer = (parts: 'halves' | 'partitions' | 'one offset', waitMs =
   withoutStock(async testbed => {
     const { database, start, dropOut, expect } = world(testbed, { partitions: 2, records: 4 })
     const buffer: Row[] = []
-    const { write } = await start(() => ({ autoCommit: true, eachMessage: payload => buffer.push(rowOf(payload)) }))
+    const run: RunOptions = { autoCommit: true, eachMessage: payload => buffer.push(rowOf(payload)) }
+    const { write } = await start(() => run, parts === 'one offset' ? {} : hasCallback)
     await sleep(1000 + waitMs)
     const isFirst = ({ partition, offset }: Row) => (parts === 'halves' ? offset < 2 : partition === 0)
     const [first, second] = [buffer.filter(isFirst), buffer.filter(row => !isFirst(row))]
@@ -136,7 +143,8 @@ const sharedBuffer = (running: 'idle' | 'flushes' | 'returns') =>
     await sleep(17_000).then(() => sim.send(1, 5))
     if (running === 'flushes') await sleep(1000).then(() => sim.send(1, 5))
     await sleep(30_000).then(() => write(buffer.splice(0)))
-    expect(running === 'flushes' ? undefined : none, count => count === 1)
+    // The late call's own five records come again, because its transaction cannot be refused without the others.
+    expect(below(6), none)
   })
 
 /** Each worker has its own producer. One call is refused while the other worker's is in its transaction. */
@@ -192,7 +200,7 @@ const retriesInItsCall: Script = async testbed => {
 const survivesARound: Script = async testbed => {
   const { sim, start, expect } = world(testbed, { records: 5 })
   const rows: Row[] = []
-  const { pod, write } = await start(() => ({ eachMessage: payload => rows.push(rowOf(payload)) }))
+  const { pod, write } = await start(() => ({ eachMessage: payload => rows.push(rowOf(payload)) }), hasCallback)
   await sleep(1000)
   const joining = new Promise(resolve => pod.atNext('JoinGroup', link => resolve(sim.delayResponse(link, 500))))
   sim.cluster.refusals.heartbeat = errors.rebalanceInProgress
@@ -237,7 +245,7 @@ const unfenced =
     const parts = world(testbed, { records: 5 })
     const { sim, start, dropOut } = parts
     await prepare(parts)
-    const { pod } = await start(() => ({}))
+    const { pod } = await start(() => ({}), hasCallback)
     const write = await sleep(1000).then(() => choose(pod, parts))
     if (sim.members > 0) void dropOut(5000)
     sim.check('outcome', await sleep(1000).then(() => outcome(write([{ partition: 0, offset: 4 }]))), 'resolves')
@@ -249,7 +257,7 @@ const otherError =
   (error: number): Script =>
   async testbed => {
     const { sim, start, failures } = world(testbed, { records: 5 })
-    const { pod, write } = await start(() => ({}))
+    const { pod, write } = await start(() => ({}), hasCallback)
     const producer = await pod.producer()
     const requests: string[] = []
     producer.on(producer.events.REQUEST, ({ payload }) => requests.push(payload.apiName))
@@ -264,6 +272,7 @@ const otherError =
 const otherInternals = withoutStock(async testbed => {
   const { sim, dropOut } = world(testbed, { records: 5 })
   const pod = withoutListeners(sim, {
+    ...hasCallback,
     wrap: assigner => config => {
       const { brokerPool } = config.cluster as unknown as { brokerPool: { createBroker(options: object): object } }
       const createBroker = brokerPool.createBroker.bind(brokerPool)
@@ -291,6 +300,15 @@ export default {
   'fencing: an eager member': removed(5000, { setup: { assigner: 'sticky' } }),
   'fencing: a timer drops the records of a refused flush': flushedByTimer({}),
   'fencing: a timer retries its buffer': flushedByTimer({ retries: true }),
+  'fencing: without onPartitionsLost, a timer that would drop its records is not refused': flushedByTimer({
+    clears: false,
+    refusals: none,
+  }),
+  'fencing: without onPartitionsLost, a timer that would retry is not refused': flushedByTimer({
+    retries: true,
+    clears: false,
+    refusals: none,
+  }),
   'fencing: a buffer that autoCommit has covered is not refused': flushedByTimer({
     run: { autoCommit: true },
     refusals: none,
@@ -305,9 +323,9 @@ export default {
   'fencing: the second half of a committed buffer is not refused': committedBuffer('halves'),
   "fencing: a partition's committed buffer is not refused minutes later": committedBuffer('partitions', 120_000),
   'fencing: a committed buffer is not refused if its offset is not sent': committedBuffer('one offset'),
-  'fencing: a refusal delivers the records of other partitions again': sharedBuffer('idle'),
-  'fencing: a running call does not commit past the refused records': sharedBuffer('flushes'),
-  'fencing: autoCommit does not commit the refused records': sharedBuffer('returns'),
+  "fencing: a late call's flush loses no records of other partitions": sharedBuffer('idle'),
+  "fencing: a late call's flush loses no records before those of a running call": sharedBuffer('flushes'),
+  "fencing: a late call's flush loses no records with autoCommit": sharedBuffer('returns'),
   "fencing: a refusal neither refuses nor repeats another worker's transaction": innocentWorker,
   'fencing: a partition that comes back waits for the transaction of its running call': commitsLate,
   'fencing: a call that retries until it succeeds ends after a session': retriesInItsCall,

@@ -1,15 +1,15 @@
-import { maxBackoffMs } from '../../../cluster/failures'
-import type { Round } from '../../../report/reporter'
-import { now } from '../../../support/timing'
-import type { Group } from '../../group/group'
-import type { PartitionState } from '../partition-state'
-import { markerMs } from './rewinds'
+import { maxBackoffMs } from '../../cluster/failures'
+import type { Round } from '../../report/reporter'
+import { now } from '../../support/timing'
+import type { Group } from '../group/group'
+import type { PartitionState } from '../records/partition-state'
+import { markerMs } from '../records/positions/rewinds'
 
 /**
  * Reading starts at an offset that no transaction can change any more (KIP-447), so a new owner waits for a pending
  * transaction. This class finds the exception: a member that gets a partition straight back, as in an eager rebalance,
  * must not wait for its own transaction, because the service may keep that open until further records come. The
- * consumer sees neither `commit()` nor `abort()`, so such a transaction gets only `markerMs`, as in a rewind.
+ * consume loop sees neither `commit()` nor `abort()`, so such a transaction gets only `markerMs`, as in a rewind.
  */
 export class OwnTransactions {
   /** The last record that a handler got, for the partitions that have come straight back. */
@@ -28,11 +28,12 @@ export class OwnTransactions {
   roundEnded(states: ReadonlyMap<string, PartitionState>, round: Round): void {
     for (const [name, { last, generation, wasAlone }] of this.givenUp) {
       const state = states.get(name)
-      // Between two runs, any further round may have given the partition to another member. But a group whose only
-      // member leaves has a generation without members, so a lone member may be two generations on.
+      // A round that this member has missed may have given the partition to another. But a group whose only member
+      // leaves has a generation without members, so a lone member may be two generations on.
       const rounds = wasAlone && round.plan?.members === 1 ? 2 : 1
       const isNext = generation <= round.generation && round.generation <= generation + rounds
-      if (state && (isNext || !this.isFirstRound)) this.regained.set(state, last)
+      const mayHaveMissedRounds = this.isFirstRound || round.afterLoss
+      if (state && (isNext || !mayHaveMissedRounds)) this.regained.set(state, last)
     }
     this.givenUp.clear()
     this.isFirstRound = false

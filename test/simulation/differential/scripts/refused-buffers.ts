@@ -1,8 +1,9 @@
-// Which offsets count after a refused `sendOffsets()`: none that covers dropped records, and all of a correct service.
+// Services that drop the records of a failed transaction, and write later ones. A refusal would lose the dropped ones, so
+// without `onPartitionsLost` only a transaction with an offset of a running call is refused.
 import type { RunOptions, Service } from '../../driver/service'
-import { at, below, none, sleep, some, topic } from '../helpers'
+import { at, none, range, sleep, topic } from '../helpers'
 import { log, once, world } from '../producer-per-pod'
-import { type Scripts, withoutStock } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import { type Row, rowOf, rowsOf } from '../stores'
 
 /** Stops `pod`, and lets another one write whatever the group has not committed. */
@@ -12,7 +13,7 @@ async function replace(pod: Service, start: ReturnType<typeof world>['start']) {
   await sleep(15_000)
 }
 
-/** One flush is refused and dropped. The next comes when the pod has its partition again, but has not read it yet. */
+/** One flush meets a drop-out. The next comes when the pod has its partition again, but has not read it yet. */
 const restOfTheBuffer = withoutStock(async testbed => {
   const { start, dropOut, expect } = world(testbed, { records: 10 })
   const buffer: Row[] = []
@@ -21,50 +22,52 @@ const restOfTheBuffer = withoutStock(async testbed => {
   await sleep(1000)
   await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
   await sleep(5000).then(() => write(buffer.splice(0)))
-  expect(undefined, some)
+  expect(undefined, none)
 })
 
-/** Half of a buffer is refused and dropped. The service writes the rest later, and then another pod takes over. */
+/** Half of a buffer is written during a drop-out. The service writes the rest later, and then another pod takes over. */
 const restAfter = (event: 'a stop' | 'a CRASH' | 'one repeated record' | 'a seek') =>
   withoutStock(async testbed => {
     const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
     const buffer: Row[] = []
+    let hasDroppedOut = false
     const eachMessage: RunOptions['eachMessage'] = payload => {
-      if (failures.length > 0 && event === 'a CRASH') throw new Error('the handler has failed')
+      if (hasDroppedOut && event === 'a CRASH') throw new Error('the handler has failed')
       buffer.push(rowOf(payload))
-      if (failures.length > 0) payload.pause()
+      if (hasDroppedOut) payload.pause()
     }
     const { pod, write } = await start(() => ({ eachMessage }))
     await sleep(1000)
     if (event === 'a stop' || event === 'a seek') pod.consumer.pause([{ topic }])
+    hasDroppedOut = true
     await Promise.all([dropOut(2000), write(buffer.splice(0, 5)).catch(log)])
     await sleep(5000)
     if (event === 'a stop') await pod.consumer.stop()
     if (event === 'a seek') pod.consumer.seek(at(0))
     await sleep(500).then(() => write(buffer.splice(0, 5)))
     await replace(pod, start)
-    sim.check('refusals', failures.length, 1)
+    sim.check('refusals', failures.length, 0)
     sim.check('lost', database.lost, 0)
     sim.check('committed', sim.committed[0], 10)
   })
 
 /**
- * A part of a buffer is refused and dropped. Its records come again behind the rest, which the service writes first. Then
- * the pod is gone, or it empties its buffer and gets a new record.
+ * A part of a buffer is written during a drop-out, and the rest comes again behind itself. Then the pod is gone, drops out
+ * again, or empties its buffer and gets a new record.
  */
-const restBeforeRepeats = (next: 'is gone' | 'is refused again' | 'goes on') =>
+const restBeforeRepeats = (next: 'is gone' | 'drops out again' | 'goes on') =>
   withoutStock(async testbed => {
     const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
     const buffer: Row[] = []
     const { pod, write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }))
     // The service sends the highest offset of a transaction's records.
     const take = (count: number) => buffer.splice(0, count).sort((a, b) => a.offset - b.offset)
-    const refuse = (count: number) =>
+    const writeWhileOut = (count: number) =>
       Promise.all([dropOut(3000), sleep(2000).then(() => write(take(count)).catch(log))])
-    await sleep(1000).then(() => refuse(5))
+    await sleep(1000).then(() => writeWhileOut(5))
     await sleep(5000)
-    sim.check('buffered', buffer.length, 15)
-    if (next === 'is refused again') await refuse(7).then(() => sleep(5000))
+    sim.check('buffered', buffer.length, 10)
+    if (next === 'drops out again') await writeWhileOut(7).then(() => sleep(5000))
     await write(buffer.splice(0, 3))
     if (next === 'goes on') {
       await write(buffer.splice(0))
@@ -73,7 +76,7 @@ const restBeforeRepeats = (next: 'is gone' | 'is refused again' | 'goes on') =>
       sim.check('committedByIt', await sleep(1000).then(() => sim.committed[0]), 11)
     }
     await replace(pod, start)
-    sim.check('refusals', failures.length, next === 'is refused again' ? 2 : 1)
+    sim.check('refusals', failures.length, 0)
     sim.check('lost', database.lost, 0)
   })
 
@@ -150,26 +153,29 @@ const resolvesFirst = withoutStock(async testbed => {
   expect(none, count => count === 2)
 })
 
-/** A handler fills a buffer, and writes five of its records. That is refused, and the next five are written later. */
+/**
+ * A handler fills a buffer, and writes five of its records during a drop-out. The next five are written later. The first
+ * five are refused if they are the call's own, and then lost: that is the known limit in docs/guarantees.md.
+ */
 const flushesInItsCall = (how: 'eachBatch logs' | 'eachMessage throws') =>
   withoutStock(async testbed => {
     const { sim, database, failures, start, expelAndWait } = world(testbed, { records: 10 })
     const buffer: Row[] = []
     const fault = once(() => expelAndWait(0))
     const { pod, write } = await start(write => {
-      const add = async (...rows: Row[]) =>
-        buffer.push(...rows) === 10 && failures.length === 0 && write(buffer.splice(0, 5), fault)
+      const flush = once(() => write(buffer.splice(0, 5), fault))
+      const add = async (...rows: Row[]) => buffer.push(...rows) === 10 && flush()
       return how === 'eachBatch logs'
         ? { eachBatch: payload => add(...rowsOf(payload)).catch(log) }
         : { eachMessage: payload => add(rowOf(payload)) }
     })
     await sleep(10_000).then(() => write(buffer.splice(0, 5)))
     await replace(pod, start)
-    sim.check('refusals', failures.length, 1)
-    sim.check('lost', database.lost, 0)
+    sim.check('refusals', failures.length, how === 'eachBatch logs' ? 1 : 0)
+    sim.check('lost', database.lost, how === 'eachBatch logs' ? 5 : 0)
   })
 
-/** Both halves of a buffer are refused. The service has dropped the first, and retries the second. */
+/** Both halves of a buffer are written during a drop-out, and the second once more afterwards. */
 const retriesOneHalf = withoutStock(async testbed => {
   const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
   const buffer: Row[] = []
@@ -179,15 +185,12 @@ const retriesOneHalf = withoutStock(async testbed => {
   for (const from of [0, 5]) await sleep(1500).then(() => write(buffer.slice(from, from + 5)).catch(log))
   await sleep(10_000).then(() => write(buffer.slice(5, 10)))
   await replace(pod, start)
-  sim.check('refusals', failures.length, 2)
+  sim.check('refusals', failures.length, 0)
   sim.check('lost', database.lost, 0)
 })
 
-/**
- * A timer writes the whole buffer, and a record arrives during the flush that is refused. The package cannot tell this
- * from a kept rest, so a move before the next record repeats those since the last commit, and no earlier ones.
- */
-const movesWhileInDoubt = withoutStock(async testbed => {
+/** A timer writes the whole buffer, and a record arrives during a flush that meets a drop-out. Later the partition moves. */
+const movesAfterADropOut = withoutStock(async testbed => {
   const { sim, database, failures, start, dropOut } = world(testbed, { records: 10 })
   const buffer: Row[] = []
   const { pod, write } = await start(() => ({ eachMessage: payload => buffer.push(rowOf(payload)) }))
@@ -201,28 +204,53 @@ const movesWhileInDoubt = withoutStock(async testbed => {
   await sleep(8000).then(() => write(buffer.splice(0)))
   const repeatedBefore = database.repeated
   await replace(pod, start)
-  sim.check('refusals', failures.length, 1)
+  sim.check('refusals', failures.length, 0)
   sim.check('lost', database.lost, 0)
-  sim.check('repeatedByTheMove', database.repeated - repeatedBefore, below(8))
+  sim.check('repeatedByTheMove', database.repeated - repeatedBefore, 0)
   sim.check('committed', sim.committed[0], 11)
 })
 
+/**
+ * A timer's flush ends right before the record of a slow call, so it looks like that call's, and is refused and dropped.
+ * The call then adds its record, and the timer flushes that before the pod has joined again.
+ */
+const besideALateCall: Script = async testbed => {
+  const { sim, database, start, dropOut } = world(testbed, { records: 6 })
+  const buffer: Row[] = []
+  const slow = once(() => sleep(3500))
+  const { write } = await start(() => ({
+    async eachMessage(payload) {
+      if (payload.message.offset === '5') await slow()
+      buffer.push(rowOf(payload))
+    },
+  }))
+  void sleep(500).then(() => dropOut(6000))
+  for (const _ of range(20)) {
+    await sleep(1000)
+    if (buffer.length > 0) await write(buffer.splice(0)).catch(log)
+  }
+  sim.check('lost', database.lost, none)
+}
+
 export default {
-  'fencing: the rest of a buffer does not commit the refused records': restOfTheBuffer,
+  'fencing: the rest of a buffer loses nothing when the partition is back': restOfTheBuffer,
   'fencing: the rest of a buffer loses nothing after a stop': restAfter('a stop'),
   'fencing: the rest of a buffer loses nothing after a CRASH': restAfter('a CRASH'),
   'fencing: the rest of a buffer loses nothing after one repeated record': restAfter('one repeated record'),
   'fencing: the rest of a buffer loses nothing after a seek': restAfter('a seek'),
-  'fencing: the rest of a buffer loses nothing when the refused records are behind it': restBeforeRepeats('is gone'),
-  'fencing: the rest of a buffer loses nothing after a second refusal': restBeforeRepeats('is refused again'),
-  'fencing: the rest of a buffer loses nothing if eachBatch logs the refusal': flushesInItsCall('eachBatch logs'),
-  'fencing: the rest of a buffer loses nothing if eachMessage throws it': flushesInItsCall('eachMessage throws'),
-  'fencing: the rest of a buffer loses nothing if it is refused too, and retried': retriesOneHalf,
-  'fencing: offsets count at once if the refusal has ended a call without a buffer': timedChunks,
-  'fencing: offsets count at once if a call resolves its records before it writes them': resolvesFirst,
-  'fencing: offsets count again with the first new record': restBeforeRepeats('goes on'),
-  'fencing: offsets count again when a call has gone back to the refused record': recordByRecord(5000),
+  'fencing: the rest of a buffer loses nothing when repeated records are behind it': restBeforeRepeats('is gone'),
+  'fencing: the rest of a buffer loses nothing after a second drop-out': restBeforeRepeats('drops out again'),
+  'fencing: the rest of a buffer loses nothing before a new record': restBeforeRepeats('goes on'),
+  'fencing: the rest of a buffer covers the dropped part if eachBatch logs the refusal':
+    flushesInItsCall('eachBatch logs'),
+  'fencing: the rest of a buffer loses nothing if eachMessage writes earlier records':
+    flushesInItsCall('eachMessage throws'),
+  'fencing: the rest of a buffer loses nothing if it is written twice': retriesOneHalf,
+  'fencing: a timer that is refused beside a late call loses nothing': besideALateCall,
+  'fencing: a refused call that cuts its batch into other chunks repeats nothing': timedChunks,
+  'fencing: a refused call that resolves its records before it writes them repeats nothing': resolvesFirst,
+  'fencing: a call that is refused after the rejoin repeats nothing': recordByRecord(5000),
   'fencing: a call that is refused before and after the rejoin repeats nothing': recordByRecord(0),
-  'fencing: offsets count again when another pod has written the refused record': backInMidBatch,
-  'fencing: a move while offsets are left out repeats only the records since the last commit': movesWhileInDoubt,
+  'fencing: a partition that comes back in mid-batch repeats nothing': backInMidBatch,
+  'fencing: a move after a drop-out repeats nothing that a timer has written': movesAfterADropOut,
 } satisfies Scripts
