@@ -4,11 +4,11 @@
 // A batch that always fails ends the process at each start. So skip invalid orders, lower MESSAGES_PER_SEND if a send()
 // can exceed max.message.bytes, and lower maxBytesPerPartition if a batch can outlast transactionTimeout.
 // A batch without any output needs no transaction, and shows as lag until the next one commits past it.
-// kafkajs' log lines about "another concurrent operation on the same transaction" are harmless, because it retries.
 import { hostname } from 'node:os'
 import {
   type EachBatchPayload,
   Kafka,
+  type LogEntry,
   type Message,
   type PartitionerArgs,
   Partitioners,
@@ -20,10 +20,29 @@ const MESSAGES_PER_SEND = 500 // together they must fit into the topic's max.mes
 const groupId = 'invoicing'
 // No two running processes may share this name, and a restart should keep it. A container keeps its hostname and pid.
 const clientId = process.env.INSTANCE ?? `${hostname()}-${process.pid}`
-const kafka = new Kafka({ clientId, brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
+const kafka = new Kafka({ clientId, brokers, logCreator: () => writeLog })
 // Without this option, a GROUP_JOIN listener that you add could make the consumer repeat a batch.
 const assignor = cooperativeStickyAssignor({ serviceKeepsUncommittedRecords: true })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
+
+// Kafka turns a request away while it finishes the last transaction. kafkajs logs that as an error, although it retries.
+function writeLog({ namespace, label, log }: LogEntry) {
+  const line = JSON.stringify({ level: label, namespace, ...log })
+  const isRetried = ['Connection', 'Producer'].includes(namespace) && line.includes('another concurrent operation')
+  if (!isRetried) console.log(line)
+}
+
+// kafkajs does not retry sendOffsets() if it is turned away like that, as Redpanda does.
+async function retryIfBusy(send: () => Promise<void>, retries = 100): Promise<void> {
+  try {
+    await send()
+  } catch (error) {
+    if ((error as { type?: string }).type !== 'CONCURRENT_TRANSACTIONS' || retries === 0) throw error
+    await new Promise(resolve => setTimeout(resolve, 50))
+    await retryIfBusy(send, retries - 1)
+  }
+}
 
 const partitionByKey = Partitioners.DefaultPartitioner()
 // For sendByKey(), as a kafkajs producer shows its metadata only to the partitioner.
@@ -57,7 +76,7 @@ const createProducer = () =>
   kafka.producer({
     transactionalId: `${groupId}-${clientId}`,
     transactionTimeout: 10_000, // how long a process that never comes back holds up its partitions and the readers
-    // Kafka turns a transaction away while it finishes the last one, and kafkajs would wait 300 ms each time.
+    // kafkajs would wait 300 ms whenever Kafka is still finishing the last transaction.
     retry: { initialRetryTime: 20, retries: 9 },
     maxInFlightRequests: 1,
     createPartitioner: () => partitioner,
@@ -92,7 +111,7 @@ async function eachBatch({ batch }: EachBatchPayload) {
   try {
     transaction = await producer.transaction()
     await sendByKey(transaction, 'invoices', invoices)
-    await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] })
+    await retryIfBusy(() => transaction!.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] }))
     await transaction.commit()
   } catch (cause) {
     // sendOffsets() is refused if this pod has dropped out of its group. The partition's next owner gets the batch.
@@ -101,7 +120,7 @@ async function eachBatch({ batch }: EachBatchPayload) {
       throw cause
     }
     // After any other error, only Kafka knows whether the batch is committed, so the consumer must not retry it. kafkajs
-    // restarts the consumer if `cause` is retriable, and otherwise the process exits.
+    // restarts the consumer if `cause` is retriable. Otherwise the process exits, as after a transactionTimeout.
     await replaceProducer().catch(exit)
     throw Object.assign(new Error(`The transaction has failed: ${cause}`, { cause }), { retriable: false })
   }

@@ -157,13 +157,8 @@ type NeedsLoop = 'valid options; partition callbacks need cooperativeStickyAssig
  *
  * The events also come if the pod's member id or role as leader has changed, or it was cut off for `sessionTimeout`.
  *
- * A transaction is not fenced (docs/guarantees.md#transactions) in these cases:
- * - Producer and consumer come from different `Kafka` instances, or the consumer has stopped.
- * - You have recently committed records outside a transaction, for example through `autoCommit`.
- * - The partition has no commit yet, and you have `fromBeginning: false`. After a refusal, its next owner would start
- *   at the end, and skip the records.
- * - One handler call is still retrying `sendOffsets()` a whole `sessionTimeout` after its first refusal. Refusing it
- *   for ever would stall the pod.
+ * A transaction is not fenced (docs/guarantees.md#transactions) if producer and consumer come from different `Kafka`
+ * instances, if the consumer has stopped, or for one of the reasons that `transaction-unfenced` gives.
  *
  * Besides the known limits of docs/guarantees.md, records repeat in these rare cases:
  * - An `eachBatch` resolves records out of order, and does not resolve each one. A stop then repeats its batch, because

@@ -97,6 +97,7 @@ test.each([
   'partition-cache.mts',
   'join.js',
   'transactions.mts',
+  'producer-per-partition.js',
   'pino.js',
   'metrics.js',
   'exit-on-stall.js',

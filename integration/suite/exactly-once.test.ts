@@ -118,6 +118,32 @@ test.each(recipeNames)(
   },
 )
 
+test('a refusal and a later deploy double no invoice, if the orders are written in transactions', async () => {
+  service = await startInvoicing(sharedKafka, 'second_stage', { inTransactions: true, orderPartitions: 1 })
+  const frozen = service.start('freeze before transaction()')
+  await service.works(1)
+  await service.strike(frozen)
+  await until('that the process has dropped out', service.isEmpty)
+  frozen.child.kill('SIGCONT')
+  await prints(frozen, /transaction-refused/)
+  await service.works(1)
+  expect(await frozen.end('SIGTERM')).toBe(0)
+  service.start()
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test.each(recipeNames)('%s: a busy coordinator causes neither a crash nor an error in the log', async recipe => {
+  service = await startInvoicing(sharedKafka, `busy${recipeNames.indexOf(recipe)}`, { recipe })
+  const program = service.start('busy coordinator at sendOffsets()')
+  await service.works(1)
+  const linesOfStart = program.output.length
+  await service.strike(program)
+  for (let round = 0; round < 5; round++) await service.works(1)
+  expect(program.output.slice(linesOfStart).filter(line => /ERROR|Crash/.test(line))).toEqual([])
+  await service.expectOneInvoiceForEachOrder()
+})
+
 test('a process that is killed before its commit loses no invoice, and its restart frees the reader', async () => {
   service = await startInvoicing(sharedKafka, 'restarted')
   const killed = service.start('kill before commit()', 'same')
@@ -210,8 +236,7 @@ test('a send() that is retried after the topic has gained partitions doubles no 
 })
 
 test("a key's invoices go to its new partition, although a concurrent batch still has the old metadata", async () => {
-  const changes: Change[] = [['autoCommit: false', 'autoCommit: false, partitionsConsumedConcurrently: 2']]
-  service = await startInvoicing(sharedKafka, 'concurrent', { recipe: 'a producer for each partition', changes })
+  service = await startInvoicing(sharedKafka, 'concurrent', { recipe: 'a producer for each partition' })
   const program = service.start('slow retry of send()')
   await service.works(1)
   const key = await growAndStrike(program)

@@ -164,6 +164,7 @@ test.each([
   'cache.js',
   'join.js',
   'transactions.mts',
+  'producer-per-partition.js',
   'several-consumers.js',
   'orders/consumer.js',
 ])('%s: exits with status 1 after a crash without a restart', file =>

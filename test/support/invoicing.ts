@@ -19,7 +19,7 @@ export const invoicePartitions = 3
 
 export const recipes = {
   'one producer': 'examples/transactions.mts',
-  'a producer for each partition': 'test/support/producer-per-partition.js',
+  'a producer for each partition': 'examples/producer-per-partition.js',
 }
 export type Recipe = keyof typeof recipes
 export const recipeNames = Object.keys(recipes) as Recipe[]
@@ -64,6 +64,8 @@ export type Invoicing = Awaited<ReturnType<typeof startInvoicing>>
 
 /**
  * @param name the prefix of the topics and the group, which must be valid in a JavaScript identifier.
+ * @param options.hasOwnTimeouts leaves the example's timeouts alone (see transaction-faults.ts).
+ * @param options.inTransactions writes the orders in transactions, so that each batch ends with a marker.
  * @param options.inputs the topics that get orders. The example reads `renewals` only if one of `changes` says so.
  */
 export async function startInvoicing(
@@ -73,6 +75,8 @@ export async function startInvoicing(
     recipe = 'one producer' as Recipe,
     changes = [] as Change[],
     orderPartitions = 4,
+    hasOwnTimeouts = false,
+    inTransactions = false,
     inputs = ['orders'] as ('orders' | 'renewals')[],
   } = {},
 ) {
@@ -86,17 +90,24 @@ export async function startInvoicing(
   const endOffsets = Array<number>(orderPartitions).fill(0)
   /** The topic and partition of each valid order, by the order's number. */
   const origins: string[] = []
+  const markers = inTransactions ? 1 : 0
+  let transactions = 0
   await admin.connect()
   const counts = Object.fromEntries(topics.map(topic => [topic, orderPartitions]))
   await createTopics(admin, { ...counts, [invoices]: invoicePartitions })
 
   /** Writes one partition at a time, and idempotently, so that a retry neither loses nor repeats a record. */
   async function send(topic: string, partitions: number[], messagesFor: (partition: number) => Message[]) {
-    const producer = client.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner })
+    const ids = inTransactions && topic !== invoices ? { transactionalId: `${name}-${transactions++}` } : undefined
+    const producer = client.producer({ ...ids, idempotent: true, createPartitioner: Partitioners.DefaultPartitioner })
     try {
       await producer.connect()
-      for (const partition of partitions)
-        await producer.send({ topic, messages: messagesFor(partition).map(message => ({ ...message, partition })) })
+      const transaction = ids && (await producer.transaction())
+      for (const partition of partitions) {
+        const messages = messagesFor(partition).map(message => ({ ...message, partition }))
+        await (transaction ?? producer).send({ topic, messages })
+      }
+      await transaction?.commit()
     } finally {
       await producer.disconnect()
     }
@@ -110,14 +121,15 @@ export async function startInvoicing(
       const order = origins.push(origin) - 1
       return { key: keyOf(order), value: JSON.stringify({ order }) }
     }
-    for (const partition of partitions) endOffsets[partition]! += count
+    for (const partition of partitions) endOffsets[partition]! += count + markers
     for (const topic of topics)
       await send(topic, partitions, partition => Array.from({ length: count }, () => newOrder(`${topic}-${partition}`)))
   }
 
   async function hasCaughtUp() {
     const committed = (await admin.fetchOffsets({ groupId, topics })).flatMap(({ partitions }) => partitions)
-    return committed.every(({ partition, offset }) => Number(offset) === endOffsets[partition])
+    // A batch has its marker only if the Fetch came after that.
+    return committed.every(({ partition, offset }) => [0, markers].includes(endOffsets[partition]! - Number(offset)))
   }
 
   /** Reads with `read_committed`, up to a last record that it appends to each partition. */
@@ -157,13 +169,15 @@ export async function startInvoicing(
     invoices,
     order,
     arm,
+    programs,
+    isEmpty: async () => (await admin.describeGroups([groupId])).groups[0]!.members.length === 0,
 
     /** Starts a process, which `strike()` can hit with `fault`. A restart has the `INSTANCE` of an earlier one. */
     start(fault?: Fault, INSTANCE = `pod${programs.length}`): Program {
       const NODE_OPTIONS = `--require "${compile('test/support/transaction-faults.ts')}"`
       // kafkajs hardly retries where NODE_ENV is "test".
       const env = { BROKERS: kafka.brokers.join(','), NODE_ENV: 'production', NODE_OPTIONS, FAULT: fault ?? '' }
-      programs.push(startProgram(file, { ...env, INSTANCE }))
+      programs.push(startProgram(file, { ...env, INSTANCE, OWN_TIMEOUTS: hasOwnTimeouts ? '1' : '' }))
       return programs.at(-1)!
     },
 

@@ -2,6 +2,7 @@
  * Preloaded into a recipe for transactions. After a SIGUSR2, the fault that FAULT names hits the next transaction.
  * A SIGHUP prints the number of open sockets.
  * Sessions are short. Transactions time out later than a test's waits, so a test fails if nobody ends an open one.
+ * With OWN_TIMEOUTS, the recipe keeps its own instead.
  */
 import { writeSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
@@ -70,10 +71,10 @@ function delayOffsets() {
   })
 }
 
-/** The coordinator refuses the next transaction's first request, as it does while it finishes the previous one. */
-function refuseFirstRequest() {
+/** The coordinator refuses the first of these requests, as it does while it finishes the previous transaction. */
+function refuseFirstOf(...names: string[]) {
   let hasRefused = false
-  for (const name of ['addPartitionsToTxn', 'addOffsetsToTxn'])
+  for (const name of names)
     atNext(name, send => {
       if (hasRefused) return send()
       hasRefused = true
@@ -95,8 +96,12 @@ function overlapRetry() {
   })
 }
 
+let freezesBeforeTransaction = false
+
 const faults = {
-  'busy coordinator': refuseFirstRequest,
+  'busy coordinator': () => refuseFirstOf('addPartitionsToTxn', 'addOffsetsToTxn'),
+  'busy coordinator at sendOffsets()': () => refuseFirstOf('addOffsetsToTxn'),
+  'freeze before transaction()': () => (freezesBeforeTransaction = true),
   'freeze after send()': () => afterNext('produce', () => process.kill(process.pid, 'SIGSTOP')),
   'kill before commit()': () => afterNext('txnOffsetCommit', () => process.kill(process.pid, 'SIGKILL')),
   'lost response to send()': () => afterNext('produce', breakConnection),
@@ -122,9 +127,20 @@ process.on('SIGHUP', () => {
 })
 
 const { consumer, producer } = Kafka.prototype
+const unlessOwn = (timeouts: object) => (process.env.OWN_TIMEOUTS ? {} : timeouts)
 Kafka.prototype.consumer = function (config) {
-  return consumer.call(this, { ...config, sessionTimeout: 6000, heartbeatInterval: 500 })
+  return consumer.call(this, { ...config, ...unlessOwn({ sessionTimeout: 6000, heartbeatInterval: 500 }) })
 }
 Kafka.prototype.producer = function (config) {
-  return producer.call(this, { ...config, transactionTimeout: 900_000 })
+  const created = producer.call(this, { ...config, ...unlessOwn({ transactionTimeout: 900_000 }) })
+  const { transaction } = created
+  created.transaction = () => {
+    if (freezesBeforeTransaction) {
+      freezesBeforeTransaction = false
+      report('The fault strikes')
+      process.kill(process.pid, 'SIGSTOP')
+    }
+    return transaction()
+  }
+  return created
 }

@@ -1,7 +1,6 @@
-// @ts-nocheck: the program is plain JavaScript, as its users have it.
+// transactions.mts with a producer for each input partition, for several workers and for brokers before Kafka 2.5.
+// docs/recipes.md explains the rules. Run it with: BROKERS=host:port node examples/producer-per-partition.js
 'use strict'
-// The service of examples/transactions.mts with a producer for each input partition, as docs/recipes.md advises for
-// brokers before Kafka 2.5 and for many workers.
 const { hostname } = require('node:os')
 const { Kafka, KafkaJSMetadataNotLoaded, KafkaJSNonRetriableError, Partitioners } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
@@ -9,7 +8,26 @@ const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 const MESSAGES_PER_SEND = 500 // together they must fit into the topic's max.message.bytes
 const groupId = 'invoicing'
 const clientId = `${hostname()}-${process.pid}`
-const kafka = new Kafka({ clientId, brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
+const kafka = new Kafka({ clientId, brokers, logCreator: () => writeLog })
+
+// Kafka turns a request away while it finishes the last transaction. kafkajs logs that as an error, although it retries.
+function writeLog({ namespace, label, log }) {
+  const line = JSON.stringify({ level: label, namespace, ...log })
+  const isRetried = ['Connection', 'Producer'].includes(namespace) && line.includes('another concurrent operation')
+  if (!isRetried) console.log(line)
+}
+
+// kafkajs does not retry sendOffsets() if it is turned away like that, as Redpanda does.
+async function retryIfBusy(send, retries = 100) {
+  try {
+    await send()
+  } catch (error) {
+    if (error.type !== 'CONCURRENT_TRANSACTIONS' || retries === 0) throw error
+    await new Promise(resolve => setTimeout(resolve, 50))
+    await retryIfBusy(send, retries - 1)
+  }
+}
 
 const partitionByKey = Partitioners.DefaultPartitioner()
 
@@ -36,12 +54,19 @@ async function sendByKey(transaction, topic, messages) {
 }
 
 const producers = new Map() // one for each assigned partition, by its transactional id
+// With the group in the id, two services that read the same topic do not fence each other.
 const idOf = (topic, partition) => `${groupId}-${topic}-${partition}`
 const idsOf = partitions => Object.entries(partitions).flatMap(([topic, list]) => list.map(each => idOf(topic, each)))
 
 // Transactions are always idempotent. The option `idempotent` would only add requests to connect().
 const createProducer = transactionalId =>
-  kafka.producer({ transactionalId, maxInFlightRequests: 1, createPartitioner: () => partitioner })
+  kafka.producer({
+    transactionalId,
+    // kafkajs would wait 300 ms whenever Kafka is still finishing the last transaction.
+    retry: { initialRetryTime: 20, retries: 9 },
+    maxInFlightRequests: 1,
+    createPartitioner: () => partitioner,
+  })
 
 async function openProducers({ partitions }) {
   const ids = idsOf(partitions)
@@ -84,11 +109,12 @@ async function eachBatch({ batch }) {
   try {
     const transaction = await producers.get(idOf(topic, partition)).transaction()
     await sendByKey(transaction, 'invoices', invoices)
-    await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] })
+    await retryIfBusy(() => transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] }))
     await transaction.commit()
   } catch (cause) {
-    // Do not retry with this producer. kafkajs restarts the consumer if `cause` is retriable, and otherwise the process
-    // exits. The partition's next producer then ends this transaction.
+    // Neither retry with this producer nor replace it: if the partition has moved, a new one would fence its rightful
+    // owner. kafkajs restarts the consumer if `cause` is retriable, and otherwise the process exits. The partition's
+    // next producer then ends this transaction.
     throw new KafkaJSNonRetriableError(`The transaction has failed: ${cause.message}`, { cause })
   }
   console.log(`Invoiced ${topic}-${partition}, offsets ${messages[0].offset} to ${batch.lastOffset()}`)
@@ -102,7 +128,7 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
-  await consumer.run({ autoCommit: false, eachBatch })
+  await consumer.run({ autoCommit: false, partitionsConsumedConcurrently: 4, eachBatch })
 }
 
 async function stop() {
