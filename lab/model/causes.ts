@@ -19,7 +19,8 @@ type Cost = (outcome: Outcome) => number
 /** The first of the package's goals that the rival misses. A goal that the rival reaches as well explains nothing. */
 export function causeOf(ours: Run, rival: Run, options: Service['options']): Cause {
   const isAheadAt = (step: number, cost: Cost) => cost(ours.outcomes.at(step)!) < cost(rival.outcomes.at(step)!)
-  const isAhead = (cost: Cost) => ours.outcomes.some((_, step) => isAheadAt(step, cost))
+  // The first assignment moves nothing, so a better one explains no move.
+  const isAhead = (cost: Cost) => ours.outcomes.some((_, step) => step > 0 && isAheadAt(step, cost))
   if (options?.weights && isAheadAt(-1, heaviest)) return 'load'
   if (isAhead(separated)) return 'together'
   if (options?.weights) {

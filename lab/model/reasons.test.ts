@@ -43,6 +43,18 @@ test.each<[string, Step]>([
     expect([...reasonsOf(scenario, runOf(scenario, name), 1).values()]).toContain(line)
 })
 
+test.each([
+  [['audit'], 'c1 unsubscribed from orders: '],
+  [['audit', 'refunds'], 'c1 subscribed to refunds and unsubscribed from orders: '],
+])('if a reader of orders and audit changes to %j, a move that follows says so', (chosen, event) => {
+  const topics = ['orders', 'audit', 'refunds'].map(topic => ({ topic, partitions: topic === 'refunds' ? 1 : 4 }))
+  const consumers = [{ id: 'c1', topics: ['orders', 'audit'] }, { id: 'c2' }]
+  const steps: Step[] = [[{ do: 'subscribe', consumer: { id: 'c1', topics: chosen } }]]
+  const scenario = { start: { topics, consumers }, steps }
+  const lines = [...reasonsOf(scenario, runOf(scenario, 'sticky'), 1).values()]
+  expect(lines.find(line => line.startsWith('audit'))).toContain(`c2 → c1, ${event}`)
+})
+
 test('each reason names the event, and the owner that the second round chose', () => {
   let changedMinds = 0
   for (let size = 0; size < 200; size++) {

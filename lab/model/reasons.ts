@@ -25,7 +25,7 @@ export function reasonsOf(scenario: Scenario, { setup, outcomes }: Run, step: nu
   const { before, owners, rounds, firstOwned } = outcome
   const { topics, consumers } = outcome.service
   const actions = scenario.steps.slice(0, step).flat()
-  const event = describeStep(scenario.steps[step - 1] ?? [], 'past')
+  const event = describeStep(scenario.steps[step - 1] ?? [], outcomes[step - 1]?.service)
 
   function forcedBy(topic: string, name: string): string | undefined {
     const id = before.get(name)

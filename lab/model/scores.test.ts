@@ -57,6 +57,14 @@ test('in any weighted group, a strategy names only rivals that move less, and th
   expect([...causes]).toEqual(expect.arrayContaining(['load', 'earlierLoad']))
 })
 
+test('a lower load in the first assignment is not given as the cause of later moves', () => {
+  const options = { weights: { orders: { 5: 20, 2: 8, default: 2 } } }
+  const start = { topics: parseTopics('orders=6'), consumers: ['c1', 'c2', 'c3'].map(id => ({ id })), options }
+  const { furtherMoves } = scoresOf({ start, steps: [[{ do: 'join', consumer: { id: 'c4' } }]] })
+  const causes = furtherMoves.map(({ cause }) => cause)
+  expect([causes.includes('lighter'), causes.includes('earlierLoad')]).toEqual([true, false])
+})
+
 test('in a weighted group, moves that bring coPartitioned topics together are not put down to the loads', () => {
   const consumers = [
     { id: 'c0', owned: ['t-0', 'u-1'] },

@@ -2,7 +2,7 @@
 
 import { counted, rounded } from '../../src/report/wording'
 import { maxOf, minOf } from '../../src/support/lists'
-import type { Step, Topic } from '../../src/tools/scenario/scenario'
+import type { Consumer, Service, Step, Topic } from '../../src/tools/scenario/scenario'
 
 /** Reads topics such as `orders=12 audit=3`, between spaces or commas. Throws a message for the user if it cannot. */
 export function parseTopics(text: string): Topic[] {
@@ -18,9 +18,13 @@ export function parseTopics(text: string): Topic[] {
 
 const past = { join: 'joined', leave: 'left', crash: 'crashed', start: 'started', stop: 'stopped' }
 
-/** Describes a step, such as `c2 crashes, c3 and c4 join`. Adjacent actions of the same kind share a verb. */
-export function describeStep(step: Step, tense: 'present' | 'past' = 'present'): string {
-  const isPast = tense === 'past'
+/**
+ * Describes a step, such as `c2 crashes, c3 and c4 join`. Adjacent actions of the same kind share a verb.
+ *
+ * @param before the group before the step. With it, the text is in the past tense, and says what has changed.
+ */
+export function describeStep(step: Step, before?: Service): string {
+  const isPast = before !== undefined
   const ids: string[] = []
   const phrases = step.flatMap((action, i) => {
     if ('topic' in action) {
@@ -29,13 +33,23 @@ export function describeStep(step: Step, tense: 'present' | 'past' = 'present'):
       return `topic ${topic} ${isPast ? 'grew to' : 'has'} ${counted(partitions, 'partition')}`
     }
     const { id, topics = ['every topic'] } = action.consumer
-    if (action.do === 'subscribe') return `${id} subscribe${isPast ? 'd' : 's'} to ${enumerate(topics) || 'nothing'}`
+    if (action.do === 'subscribe')
+      return `${id} ${before ? changeOfTopics(action.consumer, before) : `subscribes to ${enumerate(topics) || 'nothing'}`}`
     ids.push(id)
     if (step[i + 1]?.do === action.do) return []
     const ending = ids.length > 1 ? '' : action.do === 'crash' ? 'es' : 's'
     return `${enumerate(ids.splice(0))} ${isPast ? past[action.do] : action.do + ending}`
   })
   return phrases.join(', ')
+}
+
+function changeOfTopics(consumer: Consumer, before: Service): string {
+  const all = before.topics.map(({ topic }) => topic)
+  const [old, next] = [before.consumers.find(({ id }) => id === consumer.id)?.topics ?? all, consumer.topics ?? all]
+  const added = enumerate(next.filter(topic => !old.includes(topic)))
+  const dropped = enumerate(old.filter(topic => !next.includes(topic)))
+  const changes = [added && `subscribed to ${added}`, dropped && `unsubscribed from ${dropped}`]
+  return changes.filter(Boolean).join(' and ') || 'subscribed to the same topics'
 }
 
 /** Joins names into a phrase such as `a, b and c`. More than five names are shortened to `a, b … z (26)`. */

@@ -174,7 +174,9 @@ function Members({ snapshot, change }: { snapshot: Snapshot; change: Change | un
       </p>
       {loads && (
         <p class="faint">
-          A member’s load is the sum of its partitions’ weights. The mean is {rounded(loads.mean)}.
+          A member’s load is the sum of its partitions’ weights.
+          {/* The members' own sum would lack the partitions that are between two owners. */}
+          {snapshot.verdict?.weight && ` The mean is ${rounded(snapshot.verdict.weight.mean)}.`}
           {snapshot.isMeasured &&
             ' The group measures the weights by handler time, and updates them only in a rebalance.'}
         </p>

@@ -74,6 +74,14 @@ describe.each(screens)('on a %s', screen => {
     expect(await overflow()).toBe(0)
   })
 
+  test('between the two rounds of a move, the live page has the true mean, and does not say to try again', async () => {
+    const revoking = { ...has(1), claimed: { t: [1, 2, 3] }, told }
+    await watch(screen, { t: 4 }, groupOf({ a: has(0), b: revoking, c: has() }))
+    const text = await page.locator('main').textContent()
+    expect(text).toMatch(/between the two rounds.*The mean is 4\.3\d*\./)
+    expect(text).not.toContain('try again')
+  })
+
   test('the live page follows measured weights, which several members keep', async () => {
     await watch(screen, { t: 4 }, groupOf({ a: has(0, 1), b: has(2, 3) }))
     expect(await textsOf('.count b, .remark')).toEqual([])

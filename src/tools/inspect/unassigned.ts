@@ -40,7 +40,8 @@ export function whyUnassigned(group: LiveGroup, unassigned: PartitionsByTopic) {
 
 export function notesOnUnassigned({ isBetweenRounds, unnoticed, neglected }: ReturnType<typeof whyUnassigned>) {
   return [
-    isBetweenRounds && 'moving partitions are unassigned between the two rounds of a cooperative rebalance: try again',
+    isBetweenRounds &&
+      'moving partitions are unassigned between the two rounds of a cooperative rebalance; the second assigns them',
     sizeOf(unnoticed) > 0 &&
       `the group has not noticed new partitions yet (${describePartitions(unnoticed)}). It will at its next rebalance, or within the consumers’ metadataMaxAge, by default 5 minutes`,
     sizeOf(neglected) > 0 && `nobody reads ${describePartitions(neglected)}: ${unreadReason}`,
