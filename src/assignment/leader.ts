@@ -66,6 +66,8 @@ export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
   accepted() {},
 })
 
+type JoinedMember = MemberHistory & Pick<MemberClaims, 'load' | 'isPlain'>
+
 interface Remembered {
   readonly claims: Pick<PlanMember, 'released' | 'generation'>
   /** When the first plan without this static member took effect, by `now()`. */
@@ -163,7 +165,7 @@ export class Leader {
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       const { moved: _, ...planReport } = plan.report
       return {
-        assignments: await runInSlices(this.encode(plan, request, keepersOf(group.members)), yieldToEventLoop),
+        assignments: await runInSlices(this.encode(plan, request, group.members), yieldToEventLoop),
         report: {
           ...planReport,
           ...ownerChanges,
@@ -225,7 +227,7 @@ export class Leader {
   private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
     const names = new NameTable()
     const unreadable: UnreadableMember[] = []
-    const members: (MemberHistory & Pick<MemberClaims, 'load'>)[] = []
+    const members: JoinedMember[] = []
     const allTopics = new Set<string>()
     const tools = consoleConsumersOf(joined)
     for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
@@ -246,7 +248,8 @@ export class Leader {
     return { members, unreadable, tools, topics: allTopics }
   }
 
-  private *encode(plan: Plan, request: PlanRequest, keepers: ReadonlySet<string>): Work<MemberAssignment[]> {
+  private *encode(plan: Plan, request: PlanRequest, members: readonly JoinedMember[]): Work<MemberAssignment[]> {
+    const keepers = keepersOf(members)
     const statement = statementOf(request.weights)
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
@@ -255,6 +258,9 @@ export class Leader {
     const succeeded = new Set(
       warmingFor.filter(each => !each.isRevoked && leaving.has(each.from)).map(each => each.from),
     )
+    // While the emergency switch is rolled out, the new pods cannot take over, and the old ones must not wait for them.
+    const isInVain = waiting.size + warmingFor.length === 0 && members.some(({ isPlain }) => isPlain)
+    const unaided = new Set(isInVain ? members.flatMap(({ memberId, version }) => (version ? memberId : [])) : [])
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
@@ -266,6 +272,7 @@ export class Leader {
         waiting: waiting.has(memberId),
         leaving: leaving.has(memberId),
         hasSuccessor: succeeded.has(memberId),
+        expectsNoSuccessor: unaided.has(memberId),
         isOwed: assigned.length === 0 && plan.withheld(memberId).length > 0,
       }
       const weights = memberId === this.round.memberId || keepers.has(memberId) ? statement : undefined

@@ -143,7 +143,7 @@ export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'war
   reporter.warnOnce(
     'fallback-to-kafkajs',
     fallback,
-    `kafkajs runs its own consume loop: all partitions pause in a rebalance, there are no hand-overs, and groupInstanceId has no effect. ${explain(fallback)}`,
+    `kafkajs runs its own consume loop: all partitions pause in a rebalance, there are no hand-overs, transactions are not fenced, and groupInstanceId has no effect. ${explain(fallback)}`,
   )
 }
 

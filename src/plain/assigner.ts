@@ -2,7 +2,7 @@ import { type Assignment, createAssignment } from '../assignment/assignment'
 import { logIfTooLarge } from '../assignment/group-size'
 import type { GroupPlan } from '../assignment/leader'
 import { type JoinedRound, keepAssignment, readAssignment, rememberAndLogPlan } from '../assignment/round-end'
-import { holdsPartitions, strategyOf, toBuffer } from '../assignment/subscription'
+import { holdsPartitions, noHandOver, strategyOf, toBuffer } from '../assignment/subscription'
 import { isInconsistentProtocol, isTransient } from '../cluster/failures'
 import type {
   Broker,
@@ -17,7 +17,7 @@ import type { ConsumerParts } from '../kafkajs/consumer-parts'
 import { groupConfigOf } from '../kafkajs/settings'
 import { viewOf, wrap } from '../kafkajs/steps'
 import type { AssignorOptions } from '../options'
-import { encodeAssignment, stockName } from '../protocol'
+import { cooperativeName, encodeAssignment, stockName } from '../protocol'
 import { unknownTimes } from '../report/finished-rebalance'
 import type { ConsumerStatus, HandOverResult } from '../report/status'
 import { now } from '../support/timing'
@@ -91,7 +91,7 @@ export class PlainAssigner {
     const { subscription } = this.assignment
     this.metadata.catchUp()
     subscription.subscribe(topics)
-    return subscription.encodeFor(name)
+    return subscription.encodeFor(name, name === cooperativeName ? { ...noHandOver, isPlain: true } : null)
   }
 
   /** Step 2. kafkajs calls this on the leader, if the group has chosen one of this package's protocols. */

@@ -22,6 +22,8 @@ export interface SubscriptionExtension {
   readonly leaving: boolean
   readonly warmsUp: boolean
   readonly hasSought?: boolean | undefined
+  /** The member runs kafkajs' loop, as with the emergency switch, and so cannot be a successor. */
+  readonly isPlain?: boolean | undefined
   readonly incoming: readonly PartitionList[]
   readonly warming: readonly PartitionList[]
   readonly coPartitioned: readonly (readonly string[])[]
@@ -50,6 +52,8 @@ export interface AssignmentExtension {
   readonly leaving: boolean
   /** The member is leaving, and its successor is not ready for some of its partitions yet. */
   readonly hasSuccessor: boolean
+  /** The group has a member that `isPlain`, and none that waits to take over. So waiting for a successor is useless. */
+  readonly expectsNoSuccessor?: boolean | undefined
   /** The member gets nothing only because other members have to give up its partitions first. */
   readonly isOwed: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
@@ -77,8 +81,9 @@ export function extendUserData(
 ): Uint8Array {
   const writer = new Writer()
   writer.int16(extensionVersion)
-  const { waiting, leaving, warmsUp, hasSought = false, load } = extension
-  writer.int16(flagsOf(waiting, leaving, warmsUp, timeouts !== undefined, false, false, hasSought, Boolean(load)))
+  const { waiting, leaving, warmsUp, hasSought = false, isPlain = false, load } = extension
+  const [hasTimeouts, hasLoad] = [timeouts !== undefined, Boolean(load)]
+  writer.int16(flagsOf(waiting, leaving, warmsUp, hasTimeouts, false, false, hasSought, hasLoad, isPlain))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
   writer.topicPartitions(canonicalPartitions(extension.warming))
@@ -116,6 +121,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     leaving: (flags & 2) !== 0,
     warmsUp: (flags & 4) !== 0,
     ...(flags & 64 && { hasSought: true }),
+    ...(flags & 256 && { isPlain: true }),
     version: reader.nullableString('extension.applicationVersion'),
     incoming: reader.topicPartitions('extension.incoming'),
     warming: reader.topicPartitions('extension.warming'),
@@ -147,11 +153,13 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
     ...extension,
   }
   const hasWeights = weights !== undefined
-  if (added.length + incoming.length === 0 && !waiting && !leaving && !isOwed && !hasWeights) return null
+  const { expectsNoSuccessor = false } = extension
+  const hasRole = waiting || leaving || isOwed || expectsNoSuccessor
+  if (added.length + incoming.length === 0 && !hasRole && !hasWeights) return null
   const writer = new Writer()
   writer.int32(marker)
   writer.int16(extensionVersion)
-  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed, false, hasWeights))
+  writer.int16(flagsOf(waiting, leaving, hasSuccessor, isOwed, false, hasWeights, expectsNoSuccessor))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
   for (const each of incoming) {
@@ -185,6 +193,7 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     leaving: (flags & 2) !== 0,
     hasSuccessor: (flags & 4) !== 0,
     isOwed: (flags & 8) !== 0,
+    ...(flags & 64 && { expectsNoSuccessor: true }),
     incoming: incoming.flat(),
     ...(flags & 32 && { weights: reader.string('extension.weights') }),
   }

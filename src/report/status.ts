@@ -88,7 +88,9 @@ export interface HandOverResult {
    * - `disabled`: `takeOverTimeoutMs` or `timeoutMs` is 0;
    * - `no-version`: the member has no `version`, so no new member waits for it;
    * - `static-member`, `eager`, `unsupported-leader`: waiting is useless, because the member has a `groupInstanceId`,
-   *   the group does not rebalance cooperatively, or its leader is another client.
+   *   the group does not rebalance cooperatively, or its leader is another client;
+   * - `unsupported-member`: no new member waits to take over, and the group has one that runs kafkajs' loop, as while
+   *   the emergency switch is rolled out.
    */
   readonly outcome:
     | 'complete'
@@ -100,6 +102,7 @@ export interface HandOverResult {
     | 'static-member'
     | 'eager'
     | 'unsupported-leader'
+    | 'unsupported-member'
   /** The partitions that other members have taken. */
   readonly handedOver: PartitionsByTopic
   /** The partitions that were not handed over. They move when the consumer leaves its group. */

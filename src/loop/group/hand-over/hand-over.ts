@@ -48,6 +48,8 @@ export class HandOver {
   /** Whether the last plan has told this member to wait. */
   private isWaiting = false
   private hasSought = false
+  /** Whether the last plan has said that no successor is to be expected. */
+  private expectsNoSuccessor = false
   /** The generation in which this member began to wait, for an old member or for a successor. */
   private waitingSince: number | null = null
   private waitTimer: NodeJS.Timeout | undefined
@@ -128,6 +130,7 @@ export class HandOver {
     if (this.isStopped || takeOverTimeoutMs === 0) return
     const arrived = this.warmUps.update(told.incoming, gained)
     if (arrived.length > 0) this.reporter.tookOver(round, arrived)
+    this.expectsNoSuccessor = told.expectsNoSuccessor ?? false
     this.keepWaiting(told.waiting, round)
     if (told.leaving && this.departure) this.keepLeaving(this.departure, told)
     else if (this.departure?.isAnnounced) this.departure.end(round.isCooperative ? 'unsupported-leader' : 'eager')
@@ -220,6 +223,7 @@ export class HandOver {
     if (!group.subscription.isCooperative || lastRound?.isCooperative === false) return 'eager'
     if (lastRound?.leaderId === '') return 'unsupported-leader'
     if (options.version === null) return 'no-version'
+    if (this.expectsNoSuccessor) return 'unsupported-member'
     return this.keepsFailing() ? 'failing' : undefined
   }
 
@@ -232,6 +236,7 @@ export class HandOver {
     // The hand-over is complete only when a round has given the released partitions to their new owners. If this member
     // left before that round, a new leader could not tell whether those moves have been logged.
     if (held.length + this.group.subscription.revoked.length === 0) departure.end('complete')
+    else if (this.expectsNoSuccessor && this.group.partitions.assigned.length > 0) departure.end('unsupported-member')
   }
 
   /** Called when the membership is lost. The leader then plans without this member, so its hand-overs are cancelled. */

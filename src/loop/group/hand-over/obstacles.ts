@@ -8,6 +8,8 @@ const causes: Partial<Record<Outcome, string>> = {
   'static-member': 'the consumer has a groupInstanceId',
   eager: 'the group does not rebalance cooperatively',
   'unsupported-leader': "the group's assignments come from another Kafka client, or from the broker",
+  'unsupported-member':
+    "the group has a member that runs kafkajs' loop, as with the emergency switch, and cannot take over",
   failing: 'a handler or onPartitionsAssigned keeps failing, so the partitions are better off elsewhere',
 }
 

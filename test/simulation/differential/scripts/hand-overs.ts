@@ -96,7 +96,49 @@ const aroundCrash = (isDue: (service: Service) => boolean) =>
     sim.expect({ unhandled: 0 })
   })
 
+/** The emergency switch is rolled out with a new version. Each new pod starts `aheadMs` before an old one stops. */
+const rollsOutTheSwitch = (aheadMs: number) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6 })
+    const old = await Promise.all(range(3).map(() => sim.start({}, { assignor: { version: '1' } })))
+    const end = sim.stream(250)
+    const [outcomes, times] = [new Set<string>(), [] as number[]]
+    for (const pod of old) {
+      await sleep(15_000)
+      void sim.start({}, { keepKafkaJSLoop: true, assignor: { version: '2' } })
+      await sleep(aheadMs)
+      times.push(await sim.time(pod.assignor!.handOver().then(({ outcome }) => outcomes.add(outcome))))
+      await pod.consumer.disconnect()
+    }
+    await sleep(15_000).then(end)
+    await sleep(10_000)
+    sim.check('outcomes', [...outcomes], ['unsupported-member'])
+    sim.check('longest wait', Math.max(...times), aheadMs > 0 ? 0 : below(2000))
+    sim.check('warnings', old.flatMap(warningsOf), [])
+    sim.check(
+      'true reasons',
+      old.filter(pod => pod.hasLogged(/hand-over-skipped.*emergency switch|emergency switch.*hand-over-skipped/))
+        .length,
+      3,
+    )
+    sim.check('names the fencing', sim.services.at(-1)!.hasLogged(/transactions are not fenced/), true)
+    sim.expect({ unhandled: 0 })
+  })
+
+/** One pod has the emergency switch on, and another is replaced by a version without it. */
+const besideTheSwitch = withoutStock(async testbed => {
+  const sim = testbed({ partitions: 6 })
+  const old = await sim.start({}, { assignor: { version: '1' } })
+  await sim.start({}, { keepKafkaJSLoop: true, maxWaitTimeInMs: 500, heartbeatInterval: 500 })
+  await sleep(15_000).then(() => sim.start({}, { assignor: { version: '2' } }))
+  await sleep(3000)
+  sim.check('outcome', (await old.assignor!.handOver()).outcome, 'complete')
+})
+
 export default {
+  'hand-over: an old pod does not wait for a new one with the emergency switch': rollsOutTheSwitch(10_000),
+  'hand-over: an old pod stops waiting when a new one with the emergency switch joins': rollsOutTheSwitch(0),
+  'hand-over: a pod with the emergency switch does not keep others from handing over': besideTheSwitch,
   'a handOver() in the back-off after a crash cancels the restart': aroundCrash(each => each.hasLogged(/Restarting/)),
   'a handOver() just before a crash cancels the restart': aroundCrash(each => each.hasLogged(/no database/)),
 
