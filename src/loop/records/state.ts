@@ -25,6 +25,8 @@ export interface Turn {
   readonly startedAt: number
   /** Whether the turn goes on although the member has dropped out of its group, and so has lost the partition. */
   readonly isLate: boolean
+  /** Whether the handler has called `uncommittedOffsets()`, and so commits for all partitions. */
+  readonly commitsForAll?: boolean
   /** When the handler last made progress, such as finishing a record, calling `heartbeat()` or completing a commit. */
   progressAt: number
   /** How many manual commits of this partition are pending. A handler that waits for one does not count as stuck. */

@@ -3,7 +3,7 @@ import type { TxnEnd, TxnOffsets } from '../../kafkajs/internals'
 import { now } from '../../support/timing'
 import { catchUpMs } from '../group/membership'
 import type { RunState, Turn } from '../records/state'
-import { type Consumer, mayHaveOwnedRecords, type Sender, senderOf } from './senders'
+import { type Consumer, isCoveredAlready, mayHaveOwnedRecords, type Sender, senderOf } from './senders'
 import type { SentOffsets, Unrepeatable } from './unrepeatable'
 
 /** Sends a TxnOffsetCommit. If that names a member, the result is 'refused' if Kafka does not accept the member now. */
@@ -20,7 +20,7 @@ interface Transaction {
 const reasons = {
   'no-commit': 'one of its partitions has no commit, so the next owner would start at the end. Set fromBeginning: true',
   committed:
-    'a commit outside a transaction may cover its records. Set autoCommit: false, and commit only in transactions',
+    'another commit may cover its records already. Set autoCommit: false, and let each transaction commit only its own records',
   replay: "it replays records from before the group's offset, which the next owner would not get",
   'still-owned': 'it may have records of a partition that this process still owns, which would not come again',
   retried: 'its handler has retried it for a whole sessionTimeout. Let the handler throw after a refusal',
@@ -80,13 +80,11 @@ export class Fence {
   }
 
   /** Throws the refusal for a sender that has dropped out, or else logs why its transaction goes out unfenced. */
-  private refuseIfSafe({ consumer, call }: Sender, request: TxnOffsets, offsets: SentOffsets, earlier: SentOffsets) {
+  private refuseIfSafe(sender: Sender, request: TxnOffsets, offsets: SentOffsets, earlier: SentOffsets) {
+    const { consumer } = sender
     const { run } = consumer
-    const { groupId, transactionalId } = request
-    const isOwned = this.consumersOf(groupId).some(each => mayHaveOwnedRecords(each, offsets, earlier))
-    const reason =
-      run.unrepeatable.causeIn(new Map([...earlier, ...offsets])) ??
-      (isOwned ? 'still-owned' : call && this.hasRetriedForASession(call, offsets, run) && 'retried')
+    const { transactionalId } = request
+    const reason = this.reasonToPass(sender, offsets, earlier)
     if (reason) {
       const message = `This pod has dropped out of its group, but its transaction goes through and may double output, because ${reasons[reason]}`
       return run.reporter.warn('transaction-unfenced', { transactionalId, reason }, message)
@@ -95,6 +93,17 @@ export class Fence {
     const message = 'sendOffsets() was refused, because this pod had dropped out of its group; the records come again'
     run.reporter.warn('transaction-refused', { transactionalId }, message)
     throw run.service.rebalanceError()
+  }
+
+  private reasonToPass(sender: Sender, offsets: SentOffsets, earlier: SentOffsets): keyof typeof reasons | undefined {
+    const { consumer, call } = sender
+    const { unrepeatable, coordinator } = consumer.run
+    const cause = unrepeatable.causeIn(new Map([...earlier, ...offsets]))
+    if (cause) return cause
+    if (isCoveredAlready(sender, offsets)) return 'committed'
+    if (this.consumersOf(coordinator.groupId).some(each => mayHaveOwnedRecords(each, offsets, earlier, call)))
+      return 'still-owned'
+    return call && this.hasRetriedForASession(call, offsets, consumer.run) ? 'retried' : undefined
   }
 
   /**
@@ -120,9 +129,11 @@ async function sendAsMember({ consumer, call }: Sender, request: TxnOffsets, sen
   const { losses } = membership
   const wasOut = call?.isLate || membership.wasLost
   const isOut = () => wasOut || membership.losses !== losses
-  while (!isOut() && membership.isAlive) {
+  while (!isOut() && membership.state !== 'stopped') {
     const { lastRound } = membership
     if ((await send({ ...request, member })) !== 'refused') return 'accepted'
+    // A member that has failed hears of no further generation, and gives up all its partitions.
+    if (membership.failure) return 'dropped out'
     membership.heartbeatDue.notify()
     await membership.changed.until(() => membership.lastRound !== lastRound || isOut(), now() + catchUpMs)
   }

@@ -8,7 +8,7 @@ import type { SentOffsets } from './unrepeatable'
 /** A running consumer, as the fence sees it. */
 export interface Consumer {
   readonly run: RunState
-  readonly commits: Pick<Commits, 'committedOffset'>
+  readonly commits: Pick<Commits, 'committedOffset' | 'refreshed'>
   readonly hasOnPartitionsLost: boolean
   /** The consumer's last round before the latest drop-out during which a transaction was refused. */
   refusedAfter?: Round | null
@@ -23,7 +23,7 @@ export interface Sender {
 /** Finds the sender among the consumers of one group. A transaction without a sender goes out as with kafkajs. */
 export function senderOf(consumers: readonly Consumer[], offsets: SentOffsets, topics: string[]): Sender | undefined {
   const callers = consumers.flatMap(consumer => {
-    const calls = [...consumer.run.turns.values()].filter(call => hasOffsetOf(call, offsets))
+    const calls = [...consumer.run.turns.values()].filter(call => hasOffsetOf(consumer, call, offsets))
     return calls.length > 0 ? { consumer, call: calls.find(({ isLate }) => isLate) ?? calls[0] } : []
   })
   // If two consumers of the process have calls with these records, the partition's owner has to get through.
@@ -35,11 +35,24 @@ export function senderOf(consumers: readonly Consumer[], offsets: SentOffsets, t
   return consumer && { consumer }
 }
 
-/** The call's first offset counts too, because some services forget to add 1. */
-function hasOffsetOf({ state }: Turn, offsets: SentOffsets): boolean {
-  const [from, offset] = [state.committed.lastCallFrom, offsets.get(state.name)]
-  return from !== null && offset !== undefined && offset >= from
+/**
+ * The offset at which the call began covers only earlier records, as when a timer flushes them. It counts if there is at
+ * most one such record, because some services forget to add 1 to the offset of their own.
+ */
+function hasOffsetOf(consumer: Consumer, call: Turn, offsets: SentOffsets): boolean {
+  const [from, offset] = [call.state.committed.lastCallFrom, offsets.get(call.state.name)]
+  if (from === null || offset === undefined) return false
+  return offset > from || (offset === from && from - (committedOf(consumer, call).offsetOrInitial ?? noOffset) <= 1n)
 }
+
+/** Whether another transaction has sent the call's offset already, such as another worker's, or an earlier one of its own. */
+export function isCoveredAlready({ consumer, call }: Sender, offsets: SentOffsets): boolean {
+  return call !== undefined && offsets.get(call.state.name)! <= (committedOf(consumer, call).offset ?? noOffset)
+}
+
+/** An offset that was sent since the partition was lost belongs to its next owner, which may be in this process. */
+const committedOf = ({ commits }: Consumer, { state, isLate }: Turn) =>
+  isLate ? state.committed : commits.refreshed(state)
 
 /**
  * Whether the consumer's transactions outside a handler call are fenced. With `onPartitionsLost`, a service can empty
@@ -54,14 +67,21 @@ function fencesBuffer({ run: { membership }, hasOnPartitionsLost, refusedAfter }
  * Whether the transaction may have records of a partition that this consumer owns, which it would not deliver again.
  *
  * @param earlier the offsets of the transaction's earlier `sendOffsets()`, which already count as committed
+ * @param sender the handler call that sends it, if any
  */
-export function mayHaveOwnedRecords({ run, commits }: Consumer, offsets: SentOffsets, earlier: SentOffsets): boolean {
+export function mayHaveOwnedRecords(
+  { run, commits }: Consumer,
+  offsets: SentOffsets,
+  earlier: SentOffsets,
+  sender?: Turn,
+): boolean {
+  if (run.membership.failure) return false
   return [...run.partitions.values()].some(state => {
     const { deliveredTo, deliveredBefore, lastCallFrom } = state.committed
     if (deliveredTo === null) return false
     if (earlier.has(state.name)) return true
-    // A running call has a transaction of its own for its records, unless this one names its partition.
-    const isOthers = run.turns.has(state.name) && !offsets.has(state.name)
+    // A running call has a transaction of its own for its records, unless this one names its partition or is for all.
+    const isOthers = run.turns.has(state.name) && !offsets.has(state.name) && !sender?.commitsForAll
     return (isOthers ? min(deliveredBefore ?? noOffset, lastCallFrom!) : deliveredTo) > commits.committedOffset(state)
   })
 }

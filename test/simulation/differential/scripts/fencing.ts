@@ -211,6 +211,21 @@ const survivesARound: Script = async testbed => {
   sim.check('requests', pod.sent('TxnOffsetCommit').length, count => count > 1 && count < 6)
 }
 
+/** The member fails during a call, and another pod has taken over when the call sends its offsets. */
+const failsInACall = withoutStock(async testbed => {
+  const { sim, database, failures, start } = world(testbed)
+  sim.setup.breaks = { ...sim.setup.breaks, twoOwners: 'a call goes on after its member has failed' }
+  const fault = once(() => sleep(70_000))
+  await start(write => ({ eachBatch: payload => write(rowsOf(payload), fault) }))
+  await sleep(1000).then(() => sim.send(0, 5))
+  await sleep(1000).then(() => (sim.cluster.refusals.heartbeat = errors.groupAuthorizationFailed))
+  await sleep(45_000).then(() => (sim.cluster.refusals.heartbeat = 0))
+  await start(write => ({ eachBatch: payload => write(rowsOf(payload)) }))
+  await sleep(60_000)
+  sim.check('lost and repeated', database.lost + database.repeated, none)
+  sim.check('refusals', failures.length, 1)
+})
+
 /** Two consumers of one `Kafka` instance. One hangs in mid-transaction, and leaves its partition to the other. */
 const twoConsumers = withoutStock(async testbed => {
   const { sim, writer, start, database, failures } = world(testbed, { partitions: 2 })
@@ -330,6 +345,7 @@ export default {
   'fencing: a partition that comes back waits for the transaction of its running call': commitsLate,
   'fencing: a call that retries until it succeeds ends after a session': retriesInItsCall,
   'fencing: a round that the member survives refuses nothing': survivesARound,
+  'fencing: a member that has failed is refused': failsInACall,
   'fencing: two consumers of one instance each fence their own records': twoConsumers,
   'fencing: not before Kafka 2.5': unfenced(({ sim }) => (sim.cluster.maxVersions.TxnOffsetCommit = 2), ownProducer),
   'fencing: not after disconnect()': unfenced(log, (pod, parts) =>

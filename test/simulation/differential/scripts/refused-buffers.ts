@@ -211,26 +211,34 @@ const movesAfterADropOut = withoutStock(async testbed => {
 })
 
 /**
- * A timer's flush ends right before the record of a slow call, so it looks like that call's, and is refused and dropped.
- * The call then adds its record, and the timer flushes that before the pod has joined again.
+ * A timer flushes the buffer during a drop-out, while a call is slow before its record 5. The call then adds that record,
+ * and the timer flushes it before the pod has joined again. The first flush has offsets of an `eachBatch`, and is refused.
  */
-const besideALateCall: Script = async testbed => {
-  const { sim, database, start, dropOut } = world(testbed, { records: 6 })
-  const buffer: Row[] = []
-  const slow = once(() => sleep(3500))
-  const { write } = await start(() => ({
-    async eachMessage(payload) {
-      if (payload.message.offset === '5') await slow()
-      buffer.push(rowOf(payload))
-    },
-  }))
-  void sleep(500).then(() => dropOut(6000))
-  for (const _ of range(20)) {
-    await sleep(1000)
-    if (buffer.length > 0) await write(buffer.splice(0)).catch(log)
+const besideALateCall =
+  (each: 'eachMessage' | 'eachBatch'): Script =>
+  async testbed => {
+    const { sim, database, failures, start, dropOut } = world(testbed, { records: 6 })
+    const buffer: Row[] = []
+    const slow = once(() => sleep(3500))
+    async function add(rows: Row[]) {
+      for (const row of rows) {
+        if (row.offset === 5) await slow()
+        buffer.push(row)
+      }
+    }
+    const { write } = await start(() =>
+      each === 'eachBatch'
+        ? { eachBatch: payload => add(rowsOf(payload)) }
+        : { eachMessage: payload => add([rowOf(payload)]) },
+    )
+    void sleep(500).then(() => dropOut(6000))
+    for (const _ of range(20)) {
+      await sleep(1000)
+      if (buffer.length > 0) await write(buffer.splice(0)).catch(log)
+    }
+    sim.check('lost', database.lost, none)
+    sim.check('refusals', failures.length, count => count === (each === 'eachBatch' ? 2 : 0))
   }
-  sim.check('lost', database.lost, none)
-}
 
 export default {
   'fencing: the rest of a buffer loses nothing when the partition is back': restOfTheBuffer,
@@ -246,7 +254,8 @@ export default {
   'fencing: the rest of a buffer loses nothing if eachMessage writes earlier records':
     flushesInItsCall('eachMessage throws'),
   'fencing: the rest of a buffer loses nothing if it is written twice': retriesOneHalf,
-  'fencing: a timer that is refused beside a late call loses nothing': besideALateCall,
+  'fencing: a timer that is refused beside a late call loses nothing': besideALateCall('eachBatch'),
+  "fencing: a timer's flush of earlier records is not taken for a late call's": besideALateCall('eachMessage'),
   'fencing: a refused call that cuts its batch into other chunks repeats nothing': timedChunks,
   'fencing: a refused call that resolves its records before it writes them repeats nothing': resolvesFirst,
   'fencing: a call that is refused after the rejoin repeats nothing': recordByRecord(5000),

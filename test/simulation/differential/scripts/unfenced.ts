@@ -146,6 +146,66 @@ const sendsUncommitted =
     sim.check('reasons', reasonsOf(pod).length, none)
   }
 
+/** Each worker has a producer, resolves its batch, and sends uncommittedOffsets(). */
+const otherWorkerCovers: Script = async testbed => {
+  const { sim, database, start, expelAndWait } = world(testbed, { partitions: 2, brokers: 2 })
+  const fault = once(() => sleep(3000).then(() => expelAndWait(5000)))
+  await start((_, pod) => ({
+    partitionsConsumedConcurrently: 2,
+    async eachBatch(payload) {
+      payload.resolveOffset(payload.batch.lastOffset())
+      await transact(pod, String(payload.batch.partition), () => [payload.uncommittedOffsets()], fault)
+      database.write(...rowsOf(payload))
+    },
+  }))
+  await sleep(1000).then(() => sim.send(0, 5))
+  await sleep(1000).then(() => sim.send(1, 5))
+  await sleep(40_000)
+  sim.check('lost', database.lost, none)
+}
+
+/** Two workers fill one buffer. A late call writes all of it, while the other has added its records and still runs. */
+const unresolvedInBuffer: Script = async testbed => {
+  const { sim, database, start, expelAndWait } = world(testbed, { partitions: 2, brokers: 2 })
+  const buffer: Row[] = []
+  const lookUp = once(() => expelAndWait(20_000))
+  await start((_, pod) => ({
+    partitionsConsumedConcurrently: 2,
+    async eachBatch(payload) {
+      await lookUp()
+      if (buffer.push(...rowsOf(payload)) < 10) return void (await sleep(payload.batch.partition === 1 ? 10_000 : 0))
+      payload.resolveOffset(payload.batch.lastOffset())
+      const rows = buffer.splice(0)
+      await transact(pod, '0', () => [payload.uncommittedOffsets()])
+      database.write(...rows)
+    },
+  }))
+  await sleep(1000).then(() => sim.send(0, 5))
+  await sleep(15_000).then(() => sim.send(1, 5))
+  for (const partition of [0, 1]) await sleep(30_000).then(() => sim.send(partition, 10))
+  await sleep(30_000)
+  sim.check('lost', database.lost, none)
+}
+
+/** One worker. A batch is written in two transactions, which both send the batch's end. */
+const twoTransactions: Script = async testbed => {
+  const { sim, database, start, expelAndWait } = world(testbed)
+  const fault = once(() => expelAndWait(5000))
+  await start((_, pod) => ({
+    async eachBatch(payload: EachBatchPayload) {
+      const rows = rowsOf(payload)
+      const offsets = () => [{ topics: [{ topic, partitions: [at(Number(payload.batch.lastOffset()) + 1)] }] }]
+      await transact(pod, '0', offsets)
+      database.write(...rows.splice(0, 5))
+      await transact(pod, '0', offsets, fault)
+      database.write(...rows)
+    },
+  }))
+  await sleep(1000).then(() => sim.send(0, 10))
+  await sleep(30_000)
+  sim.check('lost', database.lost, none)
+}
+
 export default {
   "fencing: not until a new group's first transaction has committed": firstIsAborted,
   'fencing: not if autoCommit has covered a record of a partition that is not named': committedAndUnnamed,
@@ -156,6 +216,9 @@ export default {
   "fencing: not if a running call's partition has earlier records in the buffer": sharedBuffer(
     'while the other worker is in its next call',
   ),
+  "fencing: not if another worker's transaction has covered the records": otherWorkerCovers,
+  'fencing: not if an earlier transaction of the call has covered the records': twoTransactions,
+  'fencing: not if a call commits for all partitions while another has unresolved records': unresolvedInBuffer,
   'fencing: not after a session of retries': retriesForASession,
   'fencing: a late call that has resolved its batch is known by uncommittedOffsets()': sendsUncommitted('before'),
   'fencing: a late call that resolves its batch later is known by uncommittedOffsets()': sendsUncommitted('after'),
