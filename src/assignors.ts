@@ -99,82 +99,8 @@ type NeedsLoop = 'valid options; partition callbacks need cooperativeStickyAssig
  *
  * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `keepKafkaJSLoop: true`.
  *
- * List this assignor first. Later entries in `partitionAssigners` can change how the consumer rebalances:
- * - With kafkajs' own `roundRobin` as the second assigner, the consumer stays cooperative.
- * - With one of this package's eager assignors, the consumer gives up all its partitions at each rebalance, like the
- *   Java consumer.
- * - With a custom assigner, the consumer logs a warning and keeps kafkajs' loop, like a plain assigner. If the
- *   assignor has a partition callback, `run()` rejects instead. This assignor counts as custom too if you replace its
- *   `assign()` or `protocol()`.
- *
- * docs/guarantees.md has the main differences from kafkajs' loop. These are the finer points:
- * - `commitOffsets()` commits nothing before the consumer has joined. It works during `disconnect()`, and rejects
- *   afterwards. If you commit an earlier offset, it stands until the partition's next record is auto-committed.
- * - With `fromBeginning: false`, a commit without metadata of yours gets some that begins with `kafkajs-sticky-assignor`.
- * - `seek()` to -2 always leads to the beginning. -1 leads to the end only with `autoCommit` and `fromBeginning: false`,
- *   so seek to `high` from `fetchTopicOffsets()` instead. A handler that seeks back to its record does not commit it.
- * - `resume()` throws while the consumer restarts after a CRASH.
- * - If an `eachBatch` returns because `isRunning()`, `isStale()` or `heartbeat()` told it to stop, its unresolved records
- *   come again. A handler that has ever resolved out of order then goes on at its first unresolved record.
- * - Each running `eachBatch` holds a decoded batch, and one more is decoded ahead. Decoded records take far more memory
- *   than `maxBytes` counts, above all compressed ones. With a high `partitionsConsumedConcurrently`, batches are smaller.
- * - Records wait after their fetch, so `offsetLag()` can be outdated. Do not wait for a lag of 0 in a shutdown.
- * - `eachMessage` gets a long batch in parts, each with its own batch events. Count records with END_BATCH_PROCESS.
- * - An async GROUP_JOIN listener has to call `uncommittedOffsets()` before its first `await`. Once such a listener has
- *   called `resume()`, every rebalance during a pause brings REBALANCING and GROUP_JOIN at once.
- * - `heartbeatInterval` spaces the HEARTBEAT events, and a higher `maxWaitTimeInMs` delays noticing a dead broker.
- * - A silent socket is replaced after about 5 s, but REQUEST_TIMEOUT comes only after `requestTimeout`. A response that
- *   is still arriving does not time out while 64 kB come in each `requestTimeout`.
- * - A denied permission crashes the consumer after 10 s. A missing codec or a damaged batch crashes it at once, with a
- *   `KafkaJSNonRetriableError` whose `cause` is the original error. CORRUPT_MESSAGE is first retried like a handler.
- * - If retention has deleted the next record, reading goes on at the oldest one. After a truncation of the log, it goes
- *   on at the first new record.
- * - `disconnect()` does not cancel a start, but `handOver()` does. `stop()` or `disconnect()` after a CRASH ends kafkajs'
- *   restart. To replace a crashed consumer yourself, set `restartOnFailure: async () => false`.
- * - A SASL token provider runs for each new socket. It gets `authenticationTimeout`, but at least 10 s, and is then
- *   called again.
- * - `run()` waits up to 2 s for the first partitions, and up to 15 s for `onPartitionsAssigned`. Then it resolves
- *   anyway, and the consumer goes on in the background.
- * - After a record has failed twice and then passed, each retry of the next record waits `maxWaitTimeInMs` on top of
- *   kafkajs' back-off. That keeps a handler that skips failing records from skipping many in an outage, but a run of
- *   invalid records can pass more slowly than with kafkajs.
- * - A handler that often pauses and seeks back, as for a delay topic, fetches the same records more often than with
- *   kafkajs. That concerns `eachBatch`, and also `eachMessage` if the producer writes large batches.
- * - Slow commits cost throughput. No record starts while a commit is taking 500 ms longer than the previous one did, so
- *   that a pod that is cut off repeats few. If each fifth commit takes 2 s, the consumer can handle a tenth fewer
- *   records than kafkajs, or a quarter fewer with a `heartbeatInterval` of 15 s.
- * - Under a broker's `consumer_byte_rate` quota, a backlog is read at the rate of kafkajs, and no faster.
- * - Codecs, `AsyncLocalStorage`, OpenTelemetry's kafkajs instrumentation and fake timers work as with stock kafkajs. With
- *   `jest.mock('kafkajs')` the consumer never joins, so `handOver()` resolves at once and `status().ready` stays false.
- *
- * If you listen to REBALANCING or GROUP_JOIN, and have not set `serviceKeepsUncommittedRecords`:
- * - The events wait for the running handlers. After 3 s, their `heartbeat()` rejects, to tell them to stop.
- * - GROUP_JOIN waits only for the commits that are pending when the listeners of REBALANCING return. So it does not
- *   wait for a second commit that a listener begins later, nor once commits have been refused for 5 s.
- * - Handlers then wait 300 ms, so that an async GROUP_JOIN listener can commit or seek.
- * - Uncommitted records do not come again with `fromBeginning: false` in a partition that still has no commit 60 s
- *   after its assignment, because a service that never commits would get all its records again.
- *
- * The events also come if the pod's member id or role as leader has changed, or it was cut off for `sessionTimeout`.
- *
- * A transaction is not fenced (docs/guarantees.md#transactions) if producer and consumer come from different `Kafka`
- * instances, if the consumer has stopped, or for one of the reasons that `transaction-unfenced` gives.
- *
- * Besides the known limits of docs/guarantees.md, records repeat in these rare cases:
- * - An `eachBatch` resolves records out of order, and does not resolve each one. A stop then repeats its batch, because
- *   the handler seems to have left records behind.
- * - You call `heartbeat()` between a transaction's `commit()` and `resolveOffset()`. If it rejects, the committed batch
- *   is unresolved, and comes again. Resolve first.
- * - A transaction spans several handler calls, and is open when its partition moves. Commit it in
- *   `onPartitionsRevoked`, with offsets that you have noted yourself, and abort it in `onPartitionsLost`.
- * - A GROUP_JOIN listener pauses, looks up offsets for over 5 s, seeks and resumes. If the next GROUP_JOIN comes
- *   meanwhile, the first call resumes the partition before the second has sought. Move that work to
- *   `onPartitionsAssigned`.
- * - Two processes have the same `groupInstanceId`. Both read the same partitions until the older one crashes.
- *
- * Clients with Kafka's new consumer protocol (KIP-848) can join the group. Kafka refuses the first of them while the
- * group uses `weights`, is in a deploy, or has a topic that has just grown. In the last case, wait 15 minutes, and then
- * cause a rebalance by adding a pod.
+ * List it first in `partitionAssigners`, and normally alone. In this package's repository, docs/guarantees.md has the main
+ * differences from kafkajs' loop, and docs/reference.md the finer points of each method and event.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
