@@ -196,7 +196,9 @@ export const randomLoop =
         const line = service.lines.findLast(
           each => each.event === 'transaction-unfenced' && isOwn(each.transactionalId),
         )
-        if (line && !counted.has(line)) unfenced += rows.length
+        // The late offset also replaces that of the partition's next owner, whose records can then come again too.
+        const isLater = ({ partition, offset }: Row) => partition === rows[0]!.partition && offset > rows.at(-1)!.offset
+        if (line && !counted.has(line)) unfenced += rows.length + database.rows.filter(isLater).length
         counted.add(line)
         database.write(...rows)
       }
