@@ -19,6 +19,12 @@ const certainty = 3.5
 /** The most members that keep the weights, besides the leader. A copy for each could overfill the group's state. */
 const maxKeepers = 5
 
+/**
+ * Whether handlers that need this many workers together are nearly idle. If their member is behind nevertheless, most
+ * of its work is done where it cannot be measured. It is no share of all workers, as one partition can use only one.
+ */
+export const areNearlyIdle = (workers: number): boolean => workers < 0.25
+
 type Member = PlanMember & { readonly load?: LoadReport | undefined; readonly lastGeneration: number | null }
 export type MeasuredGroup = Pick<PlanRequest, 'topics'> & { readonly members: readonly Member[] }
 

@@ -49,6 +49,14 @@ test('the series of a partition end when it leaves, when its lag is unknown, and
   expect(await series()).toEqual(['falling_behind_partitions{} 0'])
 })
 
+test('the wait is given in seconds, for each partition that has one', async () => {
+  const registry = new client.Registry()
+  const status = { state: 'consuming', stalledMs: 0, waitMs: { t: { 0: 1500, 1: 0, 2: null } } }
+  prometheusMetrics({ client, registry }).started!({}, { group_id: 'g', client_id: 'c' }, () => status)
+  const { values } = await registry.getSingleMetric('kafka_consumer_wait_seconds')!.get()
+  expect(values.map(({ labels, value }) => `${labels.partition}: ${value}`)).toEqual(['0: 1.5', '1: 0'])
+})
+
 test('with weights, the log line and a gauge give the heaviest load against the mean, while the member leads', async () => {
   const registry = new client.Registry()
   const metrics = prometheusMetrics({ client, registry })

@@ -108,14 +108,14 @@ const fromStatus = (figureOf: (status: Status) => number) => ({
 })
 
 /** Like `fromStatus`, for a gauge with a series for each partition. A series ends when its partition has no figure. */
-const byPartition = (figuresOf: (status: Status) => NonNullable<Status['lag']>) => ({
+const byPartition = (figuresOf: (status: Status) => NonNullable<Status['lag']>, perUnit = 1) => ({
   aggregator: 'max',
   collect(this: Gauge) {
     this.reset()
     for (const [{ group_id, client_id }, status] of statusesOf(this))
       for (const [topic, figures] of Object.entries(status ? figuresOf(status) : {}))
         for (const [partition, value] of Object.entries(figures))
-          if (value !== null) this.set({ group_id, client_id, topic, partition }, value)
+          if (value !== null) this.set({ group_id, client_id, topic, partition }, value / perUnit)
   },
 })
 
@@ -180,6 +180,13 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       "The share of about the last minute in which the consumer's workers were busy",
       [],
       fromStatus(({ busyShare = 0 }) => busyShare),
+    ),
+    wait: metric(
+      client.Gauge,
+      'kafka_consumer_wait_seconds',
+      "How long the partition's oldest unhandled record has been known to exist",
+      ['topic', 'partition'],
+      byPartition(({ waitMs = {} }) => waitMs, 1000),
     ),
     lag: metric(
       client.Gauge,
@@ -267,8 +274,8 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
 
   return {
     started(consumer, labels, status) {
-      const { stall, credentialsRefused, busyShare, lag, paused, fallingBehind } = metrics
-      for (const gauge of [stall, credentialsRefused, busyShare, lag, paused, fallingBehind])
+      const { stall, credentialsRefused, busyShare, wait, lag, paused, fallingBehind } = metrics
+      for (const gauge of [stall, credentialsRefused, busyShare, wait, lag, paused, fallingBehind])
         watchStatus(gauge, consumer, { labels, status })
     },
     rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves, plan }) {

@@ -207,6 +207,7 @@ export interface RebalanceMetrics {
       credentialsRefused?: boolean
       busyShare?: number
       paused?: PartitionsByTopic
+      waitMs?: Record<string, Record<number, number | null>>
       lag?: Record<string, Record<number, number | null>>
       fallingBehind?: PartitionsByTopic
     } | null,

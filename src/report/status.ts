@@ -31,17 +31,24 @@ export interface ConsumerStatus {
   /** Those that the application has paused. With a plain assigner there are none. */
   readonly paused: PartitionsByTopic
   /**
+   * By topic and partition id, for how many ms the oldest unhandled record has been known to exist, whatever keeps it
+   * from being handled. It is a lower bound, which begins anew when the partition moves or the consumer restarts. It is 0
+   * if no record waits, and null if that is unknown, as for `lag`. With a plain assigner there are no entries.
+   */
+  readonly waitMs: Record<string, Record<number, number | null>>
+  /**
    * By topic and partition id, the offsets from the consumer's position to the end of what it may read. Commits do not
-   * matter. That end is at most a minute old, or else the lag is null. With a plain assigner there are no entries.
+   * matter. The lag is null if that end is over a minute old, or if the consumer has been out of touch with its group for
+   * so long that others may own the partition. With a plain assigner there are no entries.
    *
    * Fetch responses tell the end. For a partition that is paused or has a full buffer, the consumer sends a ListOffsets
-   * about every 45 s instead. If it fetches from a follower, the lag leaves out what that replica has yet to copy.
+   * about every 10 s instead. If it fetches from a follower, the lag leaves out what that replica has yet to copy.
    */
   readonly lag: Record<string, Record<number, number | null>>
   /**
    * The partitions whose lag has grown, if the consumer's whole lag has grown for five minutes, by over 5 % of what it
-   * has handled meanwhile. A partition counts only if it has finished records in each of these minutes. With a plain
-   * assigner there are none.
+   * has handled meanwhile. A partition counts only if, in each of these minutes, it has finished records, or has waited
+   * for its turn while others have. With a plain assigner there are none.
    */
   readonly fallingBehind: PartitionsByTopic
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
@@ -117,6 +124,7 @@ export const notStarted: ConsumerStatus = {
   partitions: 0,
   assigned: Object.freeze(partitionsByTopic([])),
   paused: Object.freeze(partitionsByTopic([])),
+  waitMs: Object.freeze(Object.create(null)),
   lag: Object.freeze(Object.create(null)),
   fallingBehind: Object.freeze(partitionsByTopic([])),
   lastHandledAt: null,

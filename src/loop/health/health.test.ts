@@ -3,6 +3,7 @@ import { cooperativeStickyAssignor } from '../../assignors'
 import { unguarded } from '../../support/background'
 import { now } from '../../support/timing'
 import { fakeGroup } from '../group/testing/fake-group'
+import { BusyShare } from '../load/busy-share'
 import type { Obstacle } from '../records/handling/obstacles'
 import { checkEveryMs, Health } from './health'
 
@@ -29,12 +30,11 @@ function start(obstacleOf: () => Obstacle | null) {
   const records = {
     handledAt: 0,
     turns: new Map(),
-    turnsMs: 0,
     eventsDueAt: Number.POSITIVE_INFINITY,
     partitions: new Map(),
     service: { concurrency: 1, isPaused: () => false } as never,
   }
-  const lags = { update() {}, growing: [] }
+  const lags = { update() {}, growing: [], busy: new BusyShare() }
   health.watch({ membership, records, hangs: progress, obstacles: progress, commits, lags })
   health.started()
   return { health, reporter, membership, partitions, messages: () => lines.map(({ message }) => message) }

@@ -7,8 +7,8 @@ import { dateOf, now, timers } from '../../support/timing'
 import type { Group } from '../group/group'
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { BusyShare } from '../load/busy-share'
 import { ListenerWait } from './listener-wait'
+import { LongWaits } from './long-waits'
 import { describeStall, minStallMs, type Stall, Stalls, seconds, type Watched } from './stalls'
 
 export const checkEveryMs = 1000
@@ -22,9 +22,9 @@ export class Health {
    */
   private failure: unknown = null
   private stalls: Stalls
-  private busy = new BusyShare()
   private timer: NodeJS.Timeout | undefined
   private listenerWait = new ListenerWait()
+  private readonly longWaits = new LongWaits()
 
   /** @param shouldRun whether the application has called `run()`, and has not stopped the consumer since */
   constructor(
@@ -45,7 +45,6 @@ export class Health {
     if (!this.shouldRun()) this.stalls = new Stalls(partitions, coordinator)
     timers.clearTimeout(this.timer)
     this.run = run
-    this.busy = new BusyShare()
     this.listenerWait = new ListenerWait()
     this.stalls.outOfGroup({ reason: 'it has not finished starting' })
   }
@@ -72,6 +71,8 @@ export class Health {
     const { assigned } = this.group.partitions
     const activity = stall ? describe(stall, membership) : describeState(membership.state, membership.lastRound)
     const problem = this.problemOf(this.run)
+    // Without the lease, others may own the partitions, and a sum over the group would count them twice.
+    const { hasLease } = membership
     return {
       loop: 'package',
       state: membership.state,
@@ -80,11 +81,11 @@ export class Health {
       partitions: assigned.length,
       assigned: partitionsByTopic(listOf(assigned)),
       paused: partitionsByTopic(listOf(assigned.filter(each => records.service.isPaused(each)))),
-      lag: lagsOf(assigned, records),
-      fallingBehind: partitionsByTopic(listOf(lags.growing.map(({ partition }) => partition))),
+      ...figuresOf(assigned, hasLease ? records.partitions : null),
+      fallingBehind: partitionsByTopic(listOf(hasLease ? lags.growing.map(({ partition }) => partition) : [])),
       lastHandledAt: dateOf(records.handledAt),
       stalledMs,
-      busyShare: membership.isAlive ? Math.round(100 * this.busy.value) / 100 : 0,
+      busyShare: membership.isAlive ? Math.round(100 * lags.busy.value) / 100 : 0,
       ready: membership.isActive && membership.lastRound !== null,
       // A stalled consumer stays healthy: the cause may be a broker that is down, and a restart would not fix that.
       healthy: problem === null,
@@ -122,10 +123,10 @@ export class Health {
     const { sessionTimeout } = run.membership.config
     run.membership.eventLoopWasBlocked(blockedMs)
     if (!this.shouldRun()) return
-    this.busy.update(run.records)
     run.lags.update()
     this.listenerWait.update(run.records, reporter)
     this.stalls.update(run)
+    this.longWaits.update(run, this.stalls, reporter)
     if (blockedMs > sessionTimeout) {
       const message = `Nothing in this process ran for ${seconds(blockedMs)}, longer than the session timeout: its event loop was blocked, or it was paused`
       if (reporter.mayWarn('blocked')) reporter.warn('stall', { blockedMs }, message)
@@ -143,10 +144,17 @@ export class Health {
   }
 }
 
-function lagsOf(assigned: readonly Partition[], { partitions }: Watched['records']): ConsumerStatus['lag'] {
-  const lags: ConsumerStatus['lag'] = Object.create(null)
-  for (const { topic, id, name } of assigned) (lags[topic] ??= {})[id] = partitions.get(name)?.lag.records ?? null
-  return lags
+function figuresOf(assigned: readonly Partition[], states: Watched['records']['partitions'] | null) {
+  const lag: ConsumerStatus['lag'] = Object.create(null)
+  const waitMs: ConsumerStatus['waitMs'] = Object.create(null)
+  for (const { topic, id, name } of assigned) {
+    const state = states?.get(name)
+    const records = state?.lag.records ?? null
+    ;(lag[topic] ??= {})[id] = records
+    // Noted records go on waiting while no broker responds. That none waits is known only as long as the lag is.
+    ;(waitMs[topic] ??= {})[id] = state?.wait.ms ?? (records === null ? null : 0)
+  }
+  return { lag, waitMs }
 }
 
 /**

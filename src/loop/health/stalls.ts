@@ -20,8 +20,8 @@ const wholeConsumer = 'the consumer has been stalled'
 /** The parts of one `consumer.run()` that are checked for stalls. */
 export interface Watched {
   readonly membership: Membership
-  readonly records: Pick<RunState, 'handledAt' | 'turns' | 'turnsMs' | 'partitions' | 'service' | 'eventsDueAt'>
-  readonly lags: Pick<Lags, 'update' | 'growing'>
+  readonly records: Pick<RunState, 'handledAt' | 'turns' | 'partitions' | 'service' | 'eventsDueAt'>
+  readonly lags: Pick<Lags, 'update' | 'growing' | 'busy'>
   readonly commits: Pick<CommitQueue, 'oldestFailure' | 'lastRejection'>
   readonly obstacles: Pick<Obstacles, 'obstacleOf' | 'retryOf' | 'failureOf' | 'lastWorkAt'>
   readonly hangs: Pick<Hangs, 'longestSilence'>

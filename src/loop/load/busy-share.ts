@@ -13,6 +13,8 @@ interface Workers {
 /** The share of the time in which a member's workers have been busy lately. Workers beyond one a partition do not count. */
 export class BusyShare {
   value = 0
+  /** The same as a number of workers. */
+  workers = 0
   private at = now()
   private busyMs = 0
 
@@ -24,6 +26,7 @@ export class BusyShare {
     const workers = Math.max(1, Math.min(service.concurrency, partitions.size))
     const share = Math.min(1, (busyMs - this.busyMs) / (time - this.at) / workers)
     this.value += (share - this.value) * (1 - Math.exp((this.at - time) / smoothingMs))
+    this.workers = this.value * workers
     this.at = time
     this.busyMs = busyMs
   }

@@ -56,6 +56,20 @@ test('the partitions are judged together, and the worst is named first', () => {
   expect(fallingBehind([bad!, worse!, shrinking!], false)).toEqual([])
 })
 
+test.each<[boolean, Parameters<Lag['minuteEnded']>[0][]]>([
+  [true, ['awaited', 'awaited', 'awaited', 'awaited', 'awaited', 'awaited']],
+  [true, ['awaited', 'awaited', 'awaited', 'awaited', 'running', 'running']],
+  [false, ['running', 'running', 'running', 'running', 'running', 'running']],
+  [false, ['awaited', 'awaited', null, 'awaited', 'awaited', 'awaited']],
+])('without a finished record, a partition falls behind only if it has waited for its turn: %s, %j', (is, turns) => {
+  const lag = new Lag({ position: 0n })
+  for (const [minute, turn] of turns.entries()) {
+    lag.endSeen(BigInt(200 * minute))
+    lag.minuteEnded(turn)
+  }
+  expect(fallingBehind([{ lag }], false).length > 0).toBe(is)
+})
+
 test('a member stays behind for as long as its lag grows at all', () => {
   expect([1, 0].map(by => fallingBehind([partition(rising(by))], true).length)).toEqual([1, 0])
 })

@@ -17,6 +17,8 @@ export class Lag {
    * look like growth.
    */
   minutes: { readonly lag: number; readonly position: bigint }[] = []
+  /** Whether the partition has waited for its turn at the end of a minute, and has finished no record since. */
+  private hasQueued = false
   private end: bigint | null = null
   private lowest = Number.POSITIVE_INFINITY
 
@@ -42,11 +44,19 @@ export class Lag {
     if (this.end !== null && at > this.seenAt) this.endSeen(this.end, at)
   }
 
-  /** A minute without a finished record starts the series anew, because a move would not help such a partition. */
-  minuteEnded(): void {
+  /**
+   * A minute without a finished record starts the series anew, because a move would not help such a partition. But it
+   * would help one that only waits for its turn. The turn that follows counts too, or else a sum of lags would lack just
+   * the partitions whose lag is about to fall.
+   *
+   * @param turn null if the partition neither has a turn nor waits for one, or if the member has finished no record
+   */
+  minuteEnded(turn: 'awaited' | 'running' | null = null): void {
     const { position } = this.cursor
     const last = this.minutes.at(-1)
-    const kept = last && position !== null && position > last.position ? this.minutes.slice(-growingMinutes) : []
+    const finished = last && position !== null ? position - last.position : -1n
+    this.hasQueued = turn === 'awaited' || (turn === 'running' && this.hasQueued && finished === 0n)
+    const kept = finished > 0n || (finished === 0n && this.hasQueued) ? this.minutes.slice(-growingMinutes) : []
     this.minutes = position === null || !Number.isFinite(this.lowest) ? [] : [...kept, { lag: this.lowest, position }]
     this.lowest = Number.POSITIVE_INFINITY
   }

@@ -1,4 +1,5 @@
 import { isGroupTooLarge } from '../../assignment/group-size'
+import { areNearlyIdle } from '../../assignment/measured-weights'
 import type { LoadReport, PartitionLoad } from '../../protocol'
 import { fallingBehindLine, type Outlook } from '../../report/falling-behind'
 import type { Reporter } from '../../report/reporter'
@@ -29,8 +30,10 @@ export interface MemberLoad {
   readonly partitions: PartitionLoad[]
   /** How many partitions can be handled at once. */
   readonly concurrency: number
-  /** The partitions in which the member falls behind, and whether each needs more than its one worker. */
-  readonly growing: readonly { readonly name: string; readonly fillsWorker: boolean }[]
+  /** How many of them were being handled, on average over about the last minute. */
+  readonly busyWorkers: number
+  /** The partitions in which the member falls behind. One that `fillsWorker` needs more than its one worker. */
+  readonly growing: readonly { readonly name: string; readonly isMeasured: boolean; readonly fillsWorker: boolean }[]
 }
 
 interface Member {
@@ -98,8 +101,11 @@ export class LoadReports {
     if (now() < this.checkAt) return
     this.checkAt = now() + checkEveryMs
     const load = this.loads()
-    const roundAt = this.isOn && membership.lastRound?.isCooperative ? this.nextRoundAt(load) : null
-    if (load.growing.length > 0) this.warn(load, roundAt)
+    const mayAsk = this.isOn && membership.lastRound?.isCooperative
+    // A partition is measured only once a turn has ended. A round before that would move nothing, and delay the next.
+    const isEarly = load.growing.length > 0 && !load.growing.some(({ isMeasured }) => isMeasured)
+    const roundAt = mayAsk && !isEarly ? this.nextRoundAt(load) : null
+    if (load.growing.length > 0) this.warn(load, roundAt, Boolean(mayAsk))
     if (roundAt === null || now() < roundAt) return
     this.isOverloaded = true
     membership.rejoin('this member is overloaded')
@@ -115,11 +121,13 @@ export class LoadReports {
     return Math.max(now(), this.membership.syncedAt + measuringMs, atLeast > minRise * this.lowest ? 0 : this.asksAt)
   }
 
-  private warn({ growing }: MemberLoad, roundAt: number | null): void {
+  private warn({ growing, busyWorkers }: MemberLoad, roundAt: number | null, mayAsk: boolean): void {
     const { options, syncedAt } = this.membership
     let outlook: Outlook = options.measuresLoad ? 'cannot-measure' : 'weights'
+    if (mayAsk) outlook = 'measuring'
     if (roundAt !== null) outlook = this.fullSince > syncedAt ? 'rebalance' : 'no-move'
     if (outlook === 'no-move' && now() - syncedAt < settlingMs) return
+    if (areNearlyIdle(busyWorkers)) outlook = 'idle-handlers'
     if (!this.reporter.mayWarn(`falling behind: ${outlook}`)) return
     this.reporter.log('warn', fallingBehindLine(growingMinutes, growing, outlook, dateOf(roundAt ?? 0)))
   }

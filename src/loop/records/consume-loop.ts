@@ -78,9 +78,9 @@ export class ConsumeLoop implements PartitionConsumer {
     const ownTransactions = new OwnTransactions(group.givenUp)
     this.lookups = new OffsetLookups(this.run, this.retries, this.starts, this.rewinds, validation, ownTransactions)
     this.fetcher = new Fetcher(this.run, this.retries)
-    this.lags = new Lags(this.run)
     this.hangs = new Hangs(this.run, group.assignedCalls)
     this.obstacles = new Obstacles(this.run, this.retries, this.commits.limits)
+    this.lags = new Lags(this.run, this.obstacles)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries, this.rewinds)
   }
 

@@ -3,6 +3,7 @@ import { now } from '../../support/timing'
 import type { Partition } from '../group/partitions'
 import { Lag } from '../load/lag'
 import { Meter } from '../load/meter'
+import { Wait } from '../load/wait'
 import { CommittedOffset } from './commits/committed-offset'
 import type { BufferedRecords } from './fetching/fetch-buffer'
 import { Cursor } from './positions/cursor'
@@ -28,6 +29,7 @@ export class PartitionState {
   readonly log = new KnownLog()
   readonly meter = new Meter()
   readonly lag: Lag
+  readonly wait: Wait
   /** When `Lags` last asked for the end of the log, by `now()`. */
   endAskedAt = 0
   /** The fetch session that has last asked for the partition. */
@@ -80,6 +82,7 @@ export class PartitionState {
     this.name = partition.name
     this.cursor = new Cursor(partition, service)
     this.lag = new Lag(this.cursor)
+    this.wait = new Wait(this.cursor)
   }
 
   turnBegan(): void {

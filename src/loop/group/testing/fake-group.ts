@@ -138,7 +138,7 @@ export function fakeConsumer() {
     backOff: jest.fn<PartitionConsumer['backOff']>(),
     isStuck: jest.fn(() => false),
     keepsFailing: jest.fn(() => false),
-    loads: () => ({ partitions: [], concurrency: 1, growing: [] }),
+    loads: () => ({ partitions: [], concurrency: 1, busyWorkers: 0, growing: [] }),
   }
   const listener = {
     joining: jest.fn(),

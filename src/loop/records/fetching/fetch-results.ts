@@ -62,6 +62,7 @@ export class FetchResults {
     if (end >= 0n) {
       state.meter.logSeen(end)
       state.lag.endSeen(end)
+      state.wait.highWatermarkSeen(highWatermark)
     }
     // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
     // nothing left to read, even if its fetch offset is below `end`.

@@ -59,6 +59,11 @@ export class Obstacles {
     return why && { progress: positionOf(state), ...why }
   }
 
+  /** Whether nothing but the handlers of other partitions keeps the partition's records from being handled. */
+  waitsForTurn({ partition, isRepeated }: PartitionState): boolean {
+    return !isRepeated && this.obstacleOf(partition)?.reason === waitsForWorker
+  }
+
   /** Returns null if there can be nothing to retry, because the partition is paused or has no records left. */
   retryOf(partition: Partition): Retry | null {
     const state = this.run.partitions.get(partition.name)

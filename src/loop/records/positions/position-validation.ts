@@ -152,6 +152,7 @@ export class PositionValidation {
     log.checked(bounds.isRecreated)
     const isLastCopy = !bounds.isRecreated && position < bounds.start && !buffer.isEmpty
     const resumeAt = isLastCopy ? position : log.resumeAt(position, bounds, service.fromBeginning(state.topic))
+    if (resumeAt < position || bounds.isRecreated) state.wait.logReplaced()
     if (resumeAt !== position) {
       cursor.validated(known(resumeAt))
       this.commits.wasReset(state)

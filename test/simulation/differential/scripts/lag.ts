@@ -1,8 +1,8 @@
 // What `status()` knows of each partition's lag and pause, what that costs, and waits that only the log can explain.
-import type { Service, ServiceOptions } from '../../driver/service'
+import type { EachMessage, Service, ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { below, forever, range, sleep, some, statusEachSecond, topic } from '../helpers'
-import { startPod, stop } from '../pods'
+import { createPod, launch, startPod, stop } from '../pods'
 import { type Scripts, withoutStock } from '../script'
 import { minutes } from '../shop'
 
@@ -44,7 +44,7 @@ export default {
   'lag: so does one that keeps up': asksNothing(1000, 700),
   'lag: so does one without a fetch session': asksNothing(0, 700),
 
-  'lag: that of full, paused and unfetched partitions is at most a minute old': withoutStock(async testbed => {
+  'lag: that of full, paused and unfetched partitions is at most 15 s old': withoutStock(async testbed => {
     const sim = testbed({ partitions: 3 })
     const limits = { maxBytes: 2000, maxBytesPerPartition: 2000 }
     const pod = await sim.start(
@@ -54,12 +54,63 @@ export default {
     pod.consumer.pause([{ topic, partitions: [1] }])
     for (const _ of range(100)) sim.send(0, 10, { size: 100 })
     const before = pod.sent('ListOffsets').length
-    for (const minute of range(3, 1)) {
+    for (const step of range(11, 1)) {
       await sleep(1000).then(() => sim.fill(10, { size: 100 }))
-      await minutes(1)
-      sim.check(`lags in minute ${minute}`, lagsOf(pod), [995 + 10 * minute, 10 * minute, 10 * minute])
+      await sleep(15_000)
+      sim.check(`lags in step ${step}`, lagsOf(pod), [995 + 10 * step, 10 * step, 10 * step])
     }
-    sim.check('lookups', pod.sent('ListOffsets').length - before, below(9))
+    // Two requests each 10 s.
+    sim.check('lookups', pod.sent('ListOffsets').length - before, below(39))
+  }),
+
+  'lag: that of a partition that is paused for back-pressure is at most 15 s old': withoutStock(async testbed => {
+    const sim = testbed()
+    const eachMessage: EachMessage = ({ pause }) => setTimeout(pause(), 25_000)
+    const pod = await startPod(sim, { eachMessage }, { fromBeginning: true, maxBytesPerPartition: 500 })
+    sim.stream(1000, 1, 100)
+    await sleep(20_000)
+    let oldest = 0
+    for (const _ of range(300))
+      oldest = Math.max(oldest, await sleep(1000).then(() => sim.sent - sim.handled.length - (lagsOf(pod)[0] ?? 0)))
+    sim.check('age in seconds', oldest, below(16))
+  }),
+
+  'lag: a pod with a full buffer knows that of new partitions within 10 s': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6 })
+    const start = () => startPod(sim, { eachMessage: () => sleep(2000) }, { fromBeginning: true, maxBytes: 4000 })
+    sim.fill(20, { batches: 20, size: 200 })
+    const [pod, other] = [await start(), await start()]
+    await minutes(1).then(() => stop(other))
+    await sim.until(() => pod.status!.partitions === 6)
+    sim.check('ms', await sim.timeUntil(() => lagsOf(pod).every(lag => lag !== null && lag > 300)), below(10_000))
+  }),
+
+  'lag: so does a pod that starts paused': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 7 })
+    const pod = createPod(sim, {
+      fromBeginning: true,
+      assignor: { onPartitionsAssigned: () => pod.consumer.pause([{ topic }]) },
+    })
+    await launch(sim, pod, {})
+    sim.check('ms', await sim.timeUntil(() => String(lagsOf(pod)) === '7,7'), below(10_000))
+    sim.expect({ handled: 0 })
+  }),
+
+  'lag: a pod that is cut off has no figures once its session is over': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const pod = await startPod(sim, { eachMessage: () => sleep(1000) }, { fromBeginning: true, sessionTimeout: 15_000 })
+    sim.stream(250)
+    await minutes(8)
+    const figures = () => {
+      const { lag, waitMs, fallingBehind } = pod.status!
+      return [lag, waitMs, fallingBehind].map(each => Object.values(each[topic] ?? {}).filter(x => x !== null).length)
+    }
+    sim.check('before', figures(), [2, 2, 2])
+    sim.network.cuts.set(pod.name, sim.now + 60_000)
+    await sleep(15_100)
+    sim.check('after the session', figures(), [0, 0, 0])
+    await minutes(2)
+    sim.check('when it is back', figures().slice(0, 2), [2, 2])
   }),
 
   'lag: a failed lookup makes it unknown, and harms nothing': withoutStock(async testbed => {
