@@ -110,3 +110,37 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, group_id: expired }
             exp_annotations: { summary: The credentials of a consumer of expired no longer open a connection }
+  # One partition is enough, even a paused one. A wait that is shorter, or is over, raises no alert.
+  - interval: 1m
+    input_series:
+      - { series: 'kafka_consumer_wait_seconds{group_id="forgot",topic="t",partition="0"}', values: "0x20" }
+      - { series: 'kafka_consumer_wait_seconds{group_id="forgot",topic="t",partition="1"}', values: "0+60x20" }
+      - { series: 'kafka_consumer_partition_paused{group_id="forgot",topic="t",partition="1"}', values: "1x20" }
+      - { series: 'kafka_consumer_wait_seconds{group_id="delayed",topic="t",partition="0"}', values: "840x20" }
+      - { series: 'kafka_consumer_wait_seconds{group_id="resumed",topic="t",partition="0"}', values: "0+60x19 0" }
+    alert_rule_test:
+      - alertname: ConsumerRecordsWait
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group_id: forgot, topic: t }
+            exp_annotations: { summary: Records of t have waited too long for forgot }
+  # A failed scrape clears no alert.
+  - interval: 1m
+    input_series:
+      - { series: 'kafka_consumer_wait_seconds{group_id="g",topic="t"}', values: "1000x19 stale 1000" }
+      - { series: 'kafka_consumer_falling_behind_partitions{group_id="g",client_id="a"}', values: "1x19 stale 1" }
+      - { series: 'kafka_consumer_credentials_refused{group_id="g",client_id="a"}', values: "1x19 stale 1" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="g",client_id="a"}', values: "0.9x19 stale 0.9" }
+      - { series: 'kafka_consumer_busy_ratio{group_id="g",client_id="b"}', values: "0.1x17 stale 0.1x2" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="g",client_id="a",topic="t"}', values: "1x19 stale 1" }
+      - { series: 'kafka_consumer_assigned_partitions{group_id="g",client_id="b",topic="t"}', values: "1x17 stale 1x2" }
+      - { series: 'kafka_assignor_partitions_moved_total{group_id="without",client_id="a"}', values: "0x19 stale 0" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="ConsumerRecordsWait"}', value: 1 }
+          - { labels: '{alertname="ConsumerFallsBehind"}', value: 1 }
+          - { labels: '{alertname="ConsumerCredentialsRefused"}', value: 1 }
+          - { labels: '{alertname="ConsumerBusierThanGroup"}', value: 1 }
+          - { labels: '{alertname="ConsumerWithoutPartitions"}', value: 1 }

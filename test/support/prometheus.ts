@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from './kafka/ports'
 import { root } from './root'
@@ -12,15 +12,18 @@ export const prometheusBin = findingOf('Prometheus').location
  *
  * @param scrapeEvery is also the limit for a scrape. A target that stands still for two such intervals can restart the
  *   wait of a pending alert, so a test that waits for minutes needs more than a second on a busy machine.
+ * @param edit changes the text of the rules, as to lower a limit
  */
-export async function spawnPrometheus(ports: number[], scrapeEvery = '1s') {
+export async function spawnPrometheus(ports: number[], scrapeEvery = '1s', edit = (rules: string) => rules) {
   const cwd = temporaryDirectory('prometheus')
   const targets = ports.map(port => `127.0.0.1:${port}`)
   const config = {
     global: { scrape_interval: scrapeEvery, scrape_timeout: scrapeEvery, evaluation_interval: '1s' },
-    rule_files: [join(root, 'examples/monitoring/prometheus/alerts.yml')],
+    rule_files: ['alerts.yml'],
     scrape_configs: [{ job_name: 'consumers', static_configs: [{ targets }] }],
   }
+  const rules = readFileSync(join(root, 'examples/monitoring/prometheus/alerts.yml'), 'utf8')
+  writeFileSync(join(cwd, 'alerts.yml'), edit(rules))
   // Prometheus expects YAML, and JSON is valid YAML.
   writeFileSync(join(cwd, 'config.yml'), JSON.stringify(config))
   const address = `127.0.0.1:${await freePort()}`
