@@ -106,6 +106,17 @@ async function open(name: string, partitions: number, options: AssignorOptions =
   }
 }
 
+/** Starts a Prometheus that scrapes the pods which have these `options`. */
+async function monitor(scrapeEvery: string, editRules?: (rules: string) => string) {
+  const registry = new client.Registry()
+  const options = { metrics: prometheusMetrics({ client, registry }) }
+  const server = createServer(async (_, response) => response.end(await registry.metrics()))
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  const { prometheus, series } = await spawnPrometheus([(server.address() as AddressInfo).port], scrapeEvery, editRules)
+  closers.push(() => prometheus.end('SIGKILL').then(() => server.close()))
+  return { options, series }
+}
+
 async function expectParted(group: Awaited<ReturnType<typeof open>>) {
   expect(group.areTogether()).toBe(true)
   const start = Date.now()
@@ -158,6 +169,31 @@ test.concurrent(
     const report = await group.inspect()
     expect(report).toContain(`\n${advice}`)
     expect(report).not.toContain('partitionsConsumedConcurrently')
+    await group.expectEachRecordOnce()
+  },
+  limitMs,
+)
+
+test.concurrent(
+  'the log and inspect advise fixed weights to a pod that works in the background',
+  async () => {
+    const group = await open('background', 12, { weights: 'measured' })
+    await group.start(3, consumer => {
+      const topics = [{ topic: group.topic }]
+      let queued = 0
+      const worker = setInterval(() => {
+        if (queued > 0 && --queued === 10) consumer.resume(topics)
+      }, 100)
+      consumer.on(consumer.events.STOP, () => clearInterval(worker))
+      return async () => void (++queued >= 20 && consumer.pause(topics))
+    })
+    group.stream(id => (isBusy(id) ? 14 : 1))
+    const advice = 'its work cannot be measured'
+    say(await until('the log line', () => group.lines.find(line => line.includes(advice)), minutes(12)))
+    const report = await until('the advice', () => group.inspect().then(text => text.includes(advice) && text))
+    say(report)
+    expect(report).toMatch(/in place of weights: 'measured':\n\n {2}weights: { 'lag-background': { 0: \d+, 3: \d+ } }/)
+    expect(group.areTogether()).toBe(true)
     await group.expectEachRecordOnce()
   },
   limitMs,
@@ -217,13 +253,7 @@ test.concurrent(
 test.concurrent(
   'only a pod that falls behind raises an alert (needs Prometheus)',
   async () => {
-    const registry = new client.Registry()
-    const options = { metrics: prometheusMetrics({ client, registry }) }
-    const server = createServer(async (_, response) => response.end(await registry.metrics()))
-    await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-    const { prometheus, series } = await spawnPrometheus([(server.address() as AddressInfo).port], '15s')
-    closers.push(() => prometheus.end('SIGKILL').then(() => server.close()))
-
+    const { options, series } = await monitor('15s')
     const spare = await open('spare', 3, options)
     await spare.start(4, () => () => sleep(1800))
     spare.stream(() => 1)
@@ -253,6 +283,41 @@ test.concurrent(
     })
     const raised = await series(`count by (alertname, group_id) (count_over_time(${alerts}[1h]))`)
     expect(raised.map(({ labels }) => labels)).toEqual([{ alertname: 'ConsumerFallsBehind', group_id: behind.topic }])
+  },
+  limitMs,
+)
+
+test.concurrent(
+  'a forgotten pause and an open transaction raise the alert on waits, and a group that keeps up does not (needs Prometheus)',
+  async () => {
+    const { options, series } = await monitor('5s', rules => rules.replace('> 900', '> 60'))
+    const names = ['keeps-up', 'paused', 'in-transaction', 'paused-in-transaction']
+    const groups = await Promise.all(names.map(name => open(name, 2, options)))
+    for (const group of groups) await group.start(1, () => () => sleep(100))
+    const topicsWith = (word: string) => groups.filter(({ topic }) => topic.includes(word))
+    for (const { topic, pods } of topicsWith('paused')) pods[0]!.consumer.pause([{ topic, partitions: [0] }])
+    const producer = clientOf(sharedKafka).producer({ transactionalId: 'left-open', transactionTimeout: 900_000 })
+    closers.push(() => producer.disconnect())
+    await producer.connect()
+    const transaction = await producer.transaction()
+    for (const { topic } of topicsWith('transaction'))
+      await transaction.send({ topic, messages: [{ partition: 0, value: '' }] })
+    for (const group of groups) group.stream(() => 2)
+
+    const alerts = 'ALERTS{alertname="ConsumerRecordsWait"}'
+    await until('three alerts', async () => (await series(alerts)).length >= 3, minutes(5))
+    say(JSON.stringify(await series('max by (topic) (kafka_consumer_wait_seconds)')))
+    for (const { topic, pods } of topicsWith('transaction')) expect(pods[0]!.assignor.status().lag[topic]![0]).toBe(0)
+    await transaction.commit()
+    for (const { topic, pods } of topicsWith('paused')) pods[0]!.consumer.resume([{ topic }])
+    await until('that the alerts end', async () => (await series(alerts)).length === 0, minutes(5))
+    const raised = await series('count by (alertname, group_id) (count_over_time(ALERTS[1h]))')
+    expect(raised.map(({ labels }) => `${labels.alertname} ${labels.group_id}`).sort()).toEqual(
+      groups
+        .slice(1)
+        .map(({ topic }) => `ConsumerRecordsWait ${topic}`)
+        .sort(),
+    )
   },
   limitMs,
 )

@@ -15,6 +15,7 @@ import { readRequest } from '../plan/read-request'
 import { strategies } from '../strategies'
 import { limitsOf, predictDeploy } from './deploy'
 import { type Load, loadOf } from './load'
+import { idleIn } from './measured'
 import { type GroupReport, type Report, readersOf, reportOn } from './report'
 import { requestOf, strategyOf } from './request'
 import { renderText } from './text'
@@ -160,6 +161,7 @@ async function measure(
     unnoticed: namesOf(shown.verdict?.unnoticed ?? {}),
     isMeasured: shown.isMeasured,
     wereTooBusy: shown.tooBusy,
+    wereIdle: idleIn(group),
   }
   return loadOf({ topics: group.specs, members: readersOf(group) }, sample, situation)
 }

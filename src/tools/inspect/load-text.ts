@@ -1,5 +1,5 @@
 import { cooperativeName } from '../../protocol'
-import { needsMoreThanAWorker } from '../../report/falling-behind'
+import { cannotBeMeasured, needsMoreThanAWorker } from '../../report/falling-behind'
 import { list } from '../../report/log-lines'
 import { counted, rounded } from '../../report/wording'
 import { maxOf } from '../../support/lists'
@@ -9,6 +9,10 @@ import type { GroupReport } from './report'
 
 const concurrency =
   'First try a higher partitionsConsumedConcurrently in run(), up to one for each partition. That may be enough if your handlers mostly wait, as for a database.'
+const startMeasuring =
+  "Otherwise give all members cooperativeStickyAssignor({ weights: 'measured' }), which balances by handler time. That cannot help if your handlers leave their work to the background."
+const weighByHand =
+  'Replace the pod, or set fixed weights that are higher for the partitions whose records take longer.'
 const measuring = (unmeasured: readonly string[]) =>
   unmeasured.length > 0
     ? `Only some members measure their load. Give weights: 'measured' to ${list(unmeasured)} too, and set no weights by hand.`
@@ -28,12 +32,18 @@ export function loadLines(load: Load, group: GroupReport): string[] {
     `Records a second that arrived in ${seconds} s; the mean is ${rounded(load.meanPerSecond)}:`,
     ...rows,
     '',
+    ...load.unmeasurable.map(
+      memberId =>
+        `${memberId} is behind, but its handlers were nearly idle at the last rebalance. Unless it is catching up or commits rarely, ${cannotBeMeasured}.`,
+    ),
     ...adviceLines(load, group),
   ]
 }
 
 function adviceLines(load: Load, { protocol, isMeasured, unmeasured }: GroupReport): string[] {
   const { finding, members, advice, limit } = load
+  // Neither more workers nor measuring helps handlers that are idle.
+  const areIdle = load.unmeasurable.length > 0
   if (finding === 'grown')
     return [
       `No advice yet: a topic has new partitions (${list(load.added)}). Try again when the group and the producers have noticed them.`,
@@ -55,10 +65,7 @@ function adviceLines(load: Load, { protocol, isMeasured, unmeasured }: GroupRepo
           ? `Nearly all of that is in ${only}. If it has a worker to itself, neither more workers nor an assignment helps: spread its keys.`
           : [],
       ),
-      concurrency,
-      isMeasured
-        ? measuring(unmeasured)
-        : "Otherwise give all members cooperativeStickyAssignor({ weights: 'measured' }), which balances by handler time.",
+      ...(areIdle ? [weighByHand] : [concurrency, isMeasured ? measuring(unmeasured) : startMeasuring]),
     ]
   const alone = limit && `${limit.partitions.join(' with ')} alone gets ${rounded(limit.perSecond)} records a second`
   const remedy = 'spread its keys over more partitions, or make the handler faster'
@@ -77,13 +84,13 @@ function adviceLines(load: Load, { protocol, isMeasured, unmeasured }: GroupRepo
       `The partitions are about equally busy, so use ${assignor} without weights.`,
     ]
   return [
-    concurrency,
+    ...(areIdle ? [] : [concurrency]),
     `Weights would take ${gain}, with ${counted(advice.moves, 'move')}.`,
     ...(alone ? [`That is the limit, because ${alone}. To go lower, ${remedy}.`] : []),
     ...(advice.idleTopics.length > 0
       ? [`No record arrived in ${list(advice.idleTopics)}. Raise the weight of a topic that is busy at other times.`]
       : []),
-    `Give ${assignor} this option on all members:`,
+    `Give ${assignor} this option on all members${areIdle ? ", in place of weights: 'measured'" : ''}:`,
     '',
     `  ${advice.option}`,
   ]

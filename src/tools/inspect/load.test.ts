@@ -229,6 +229,30 @@ test.each([
   expect(await watch()).toMatch(advice)
 })
 
+test('a member that is behind while its handlers are idle gets weights by traffic, and no advice for handlers', async () => {
+  growing(skewed, undefined, undefined, { each: measuring, onlyA: reporting(0.01, 0.01), lags: [50_000] })
+  const text = await watch()
+  expect(text).toMatch(/\na is behind, .* its work cannot be measured/)
+  expect(text).toMatch(/in place of weights: 'measured':\n\n {2}weights: { t: { 0: 3 } }\n$/)
+  expect(text).not.toMatch(/set none by hand|partitionsConsumedConcurrently/)
+})
+
+test('at an ordinary rate, such a member is not told to measure either', async () => {
+  growing(even(4, 100), undefined, undefined, { each: measuring, onlyA: reporting(0.01, 0.01), lags: [50_000] })
+  expect(await watch()).toMatch(/cannot be measured.*\n.*the pod are slow.*\n.*\nReplace the pod, or set fixed .*\n$/)
+})
+
+test.each<[string, FakeMember, number]>([
+  ['keeps up', reporting(0.01, 0.01), 0],
+  ['has busy handlers', reporting(0.6, 0.2), 50_000],
+  ['has measured nothing yet', reporting(), 50_000],
+])('a member that %s is left to measured weights', async (_, onlyA, lag) => {
+  growing(skewed, undefined, undefined, { each: measuring, onlyA, lags: [lag] })
+  const text = await watch()
+  expect(text).toContain('set none by hand')
+  expect(text).not.toContain('cannot be measured')
+})
+
 test('a group in which only some members measure is told to complete that', async () => {
   growing(skewed, undefined, undefined, { onlyA: measuring })
   expect(await watch()).toMatch(/\nOnly some members measure their load\. Give weights: 'measured' to b\b.*\n$/)

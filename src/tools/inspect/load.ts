@@ -8,7 +8,7 @@ import { readCoPartitioning } from '../../planner/sticky/co-partitioning'
 import type { PlanRequest, Weights } from '../../planner/types'
 import { maxOf, sumOf } from '../../support/lists'
 import { type Sample, sampleParts } from '../cluster/offsets'
-import { minLagSeconds, slowMembers } from './slow-members'
+import { minLagSeconds, paceOf, slowMembers } from './slow-members'
 
 /** Fewer records on the heaviest member leave its load uncertain by more than `worthwhile`. */
 const enoughRecords = 100
@@ -27,6 +27,8 @@ interface Situation {
   readonly isMeasured: boolean
   /** The partitions that needed more than one worker at the last rebalance. */
   readonly wereTooBusy?: readonly string[]
+  /** The members whose handlers were nearly idle then. */
+  readonly wereIdle?: readonly string[]
 }
 
 const medianOf = (values: readonly number[]) => values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? 0
@@ -36,7 +38,7 @@ const chanceAmong = (count: number) => Math.sqrt(2 * Math.log(count)) + 1.5
 
 /** @param group its members own what they have now */
 export function loadOf(group: Group, { seconds, records }: Sample, situation: Situation) {
-  const { lags, unnoticed, isMeasured, wereTooBusy = [] } = situation
+  const { lags, unnoticed, wereTooBusy = [], wereIdle = [] } = situation
   const recordsOf = (names: readonly string[]) => sumOf(names.map(name => sumOf(records.get(name) ?? [])))
   const perSecond = (count: number) => Math.round((10 * count) / seconds) / 10
   const members = group.members
@@ -58,7 +60,11 @@ export function loadOf(group: Group, { seconds, records }: Sample, situation: Si
 
   const lagOf = new Map([...lags].flatMap(([topic, all]) => all.map((lag, id) => [nameOf(topic, id), lag])))
   const flowOf = (name: string) => ({ name, perSecond: recordsOf([name]) / seconds, lag: lagOf.get(name) ?? null })
-  const slow = slowMembers(members.map(({ memberId, names }) => ({ memberId, flows: names.map(flowOf) })))
+  const paces = members.map(({ memberId, names }) => paceOf(memberId, names.map(flowOf)))
+  const slow = slowMembers(paces)
+  const idle = new Set(wereIdle)
+  const unmeasurable = paces.flatMap(({ memberId, isBehind }) => (isBehind && idle.has(memberId) ? memberId : []))
+  const isMeasured = situation.isMeasured && unmeasurable.length === 0
   const tooBusy = wereTooBusy
     .map(flowOf)
     .flatMap(({ name, lag, perSecond }) => ((lag ?? 0) > minLagSeconds * perSecond ? name : []))
@@ -105,6 +111,8 @@ export function loadOf(group: Group, { seconds, records }: Sample, situation: Si
     added,
     /** The members that are behind at an ordinary rate. */
     slow,
+    /** The members that are behind, although their handlers were measured to be nearly idle. */
+    unmeasurable,
     /** The partitions that were measured to need more than one worker, and are still behind. */
     tooBusy,
     /** The partition, or the co-partitioned ones, below whose load no assignment gets, if that is what limits it. */

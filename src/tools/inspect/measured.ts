@@ -1,7 +1,8 @@
 /** Reads what the members of a group with `weights: 'measured'` have reported in their last JoinGroup. */
 
-import { figuresOf } from '../../assignment/measured-weights'
+import { areNearlyIdle, figuresOf } from '../../assignment/measured-weights'
 import { nameOf } from '../../cluster/by-topic'
+import { sumOf } from '../../support/lists'
 import type { LiveGroup } from '../cluster/live-group'
 
 const reportsIn = ({ members }: LiveGroup) => members.flatMap(({ claims }) => claims.load ?? [])
@@ -16,6 +17,12 @@ export function sharesOf(group: LiveGroup): ReadonlyMap<string, number> | null {
   const figures = figuresOf(group.topics, reports, group.weights ?? {})
   return new Map(figures.map(({ topic, id, share }) => [nameOf(topic, id), share]))
 }
+
+/** The members whose handlers were nearly idle, by their own report. */
+export const idleIn = ({ members }: LiveGroup): string[] =>
+  members.flatMap(({ memberId, claims: { load } }) =>
+    load?.partitions.length && areNearlyIdle(sumOf(load.partitions.map(({ share }) => share))) ? memberId : [],
+  )
 
 /** The partitions that need more than one worker. A report can be weeks old, so only those that still lag are named. */
 export const tooBusyIn = (group: LiveGroup): string[] =>

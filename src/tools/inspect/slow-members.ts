@@ -17,15 +17,16 @@ interface Flow {
   readonly lag: number | null
 }
 
-export function slowMembers(members: readonly { memberId: string; flows: readonly Flow[] }[]) {
-  const all = members.map(({ memberId, flows }) => {
-    const rate = sumOf(flows.map(({ perSecond }) => perSecond))
-    const lag = sumOf(flows.map(({ lag }) => lag ?? 0))
-    const isBehind = lag > Math.max(minLag, minLagSeconds * rate)
-    const keepsUp = !isBehind && rate > 0 && flows.every(each => each.lag !== null || each.perSecond === 0)
-    const only = flows.find(each => (each.lag ?? 0) > nearlyAll * lag)?.name ?? null
-    return { memberId, rate, lag, only, isBehind, keepsUp }
-  })
+export function paceOf(memberId: string, flows: readonly Flow[]) {
+  const rate = sumOf(flows.map(({ perSecond }) => perSecond))
+  const lag = sumOf(flows.map(({ lag }) => lag ?? 0))
+  const isBehind = lag > Math.max(minLag, minLagSeconds * rate)
+  const keepsUp = !isBehind && rate > 0 && flows.every(each => each.lag !== null || each.perSecond === 0)
+  const only = flows.find(each => (each.lag ?? 0) > nearlyAll * lag)?.name ?? null
+  return { memberId, rate, lag, only, isBehind, keepsUp }
+}
+
+export function slowMembers(all: readonly ReturnType<typeof paceOf>[]) {
   const managed = all.flatMap(({ keepsUp, rate }) => (keepsUp ? rate : []))
   // If nobody keeps up, the whole group is too slow, which no assignment mends.
   if (managed.length === 0) return []
