@@ -62,6 +62,17 @@ test('a partition is lost, so another pod may own it already', async () => {
   expect(store.save).not.toHaveBeenCalled()
 })
 
+test('an event names only another topic that the service reads', async () => {
+  const other = { ...event(), partitions: { payments: [0] } }
+  await assigned(0)
+  await handle(0, 0, 5)
+  await service.onPartitionsAssigned(other)
+  await service.onPartitionsRevoked(other)
+  await service.onPartitionsLost(other)
+  await revoked(0)
+  expect(saved).toEqual({ 0: { total: 5, offset: 1 } })
+})
+
 test('onPartitionsAssigned fails, and is retried with fewer partitions at a time', async () => {
   saved[0] = { total: 30, offset: 6 }
   store.load.mockRejectedValueOnce(new Error('the database is away'))

@@ -13,26 +13,27 @@ exports.createTotals = ({ store, seek }) => {
     Object.assign(state, next)
   }
 
-  async function onPartitionsAssigned({ partitions }) {
-    const loaded = await Promise.all(partitions.orders.map(partition => store.load(partition)))
-    for (const [i, partition] of partitions.orders.entries()) {
+  // An event names only the topics whose partitions come or go. If the service reads others too, it can lack `orders`.
+  async function onPartitionsAssigned({ partitions: { orders = [] } }) {
+    const loaded = await Promise.all(orders.map(partition => store.load(partition)))
+    for (const [i, partition] of orders.entries()) {
       const state = loaded[i] ?? { total: 0, offset: 0 }
       states.set(partition, state)
       seek({ topic: 'orders', partition, offset: String(state.offset) })
     }
   }
 
-  async function onPartitionsRevoked({ partitions }) {
+  async function onPartitionsRevoked({ partitions: { orders = [] } }) {
     // A partition has no state if its load has failed, or is still running.
-    const loaded = partitions.orders.filter(partition => states.has(partition))
+    const loaded = orders.filter(partition => states.has(partition))
     const saves = loaded.map(partition => store.save(partition, states.get(partition)))
     // The states go before the await, because a partition can be back before a slow save has ended.
     for (const partition of loaded) states.delete(partition)
     await Promise.all(saves)
   }
 
-  function onPartitionsLost({ partitions }) {
-    for (const partition of partitions.orders) states.delete(partition)
+  function onPartitionsLost({ partitions: { orders = [] } }) {
+    for (const partition of orders) states.delete(partition)
   }
 
   return { eachMessage, onPartitionsAssigned, onPartitionsRevoked, onPartitionsLost }

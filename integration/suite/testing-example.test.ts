@@ -41,12 +41,16 @@ function broken(from: string | RegExp, to: string): string {
   return folder
 }
 
-async function npmTest(cwd: string, name: string) {
+function npmTest(cwd: string, name: string) {
+  const flags = ['--no-watchman', `--cacheDirectory=${join(installed, '.cache')}`]
+  return runIn(cwd, 'npm', ['test', '--', name, ...flags], name === 'group')
+}
+
+async function runIn(cwd: string, command: string, args: string[], startsBroker: boolean) {
   // Ryuk's image cannot be pulled on every machine. So after Ctrl-C, the watchdog removes the example's broker.
   const env = { TESTCONTAINERS_RYUK_DISABLED: 'true' }
-  if (name === 'group') removeOnExit('label', `started-in=${cwd}`)
-  const flags = ['--no-watchman', `--cacheDirectory=${join(installed, '.cache')}`]
-  const { child, exited } = spawnWatched('npm', ['test', '--', name, ...flags], { cwd, env })
+  if (startsBroker) removeOnExit('label', `started-in=${cwd}`)
+  const { child, exited } = spawnWatched(command, args, { cwd, env })
   let output = ''
   for (const stream of [child.stdout!, child.stderr!]) stream.on('data', text => (output += text))
   return { status: await exited, output }
@@ -92,10 +96,35 @@ describe('the test of the callbacks', () => {
   })
 })
 
-// These two run at once, because they mostly wait for the session of the killed pod to end.
+/** Writes a record in a transaction on the example's broker, and waits for its marker. */
+const transacting = `
+  const { Kafka } = require('kafkajs')
+  require('./broker').startBroker().then(async ({ address, stop }) => {
+    const kafka = new Kafka({ brokers: [address], connectionTimeout: 30000, retry: { retries: 30, maxRetryTime: 2000 } })
+    const [admin, producer] = [kafka.admin(), kafka.producer({ transactionalId: 'test', retry: { retries: 30 } })]
+    try {
+      await Promise.all([admin.connect(), producer.connect()])
+      const transaction = await producer.transaction()
+      await transaction.send({ topic: 'invoices', messages: [{ value: 'one' }] })
+      await transaction.commit()
+      let high
+      while (high !== '2') [{ high }] = await admin.fetchTopicOffsets('invoices')
+      console.log('The record and its marker are written')
+    } finally {
+      await Promise.all([admin.disconnect(), producer.disconnect()])
+      await stop()
+    }
+  })`
+
+// These run at once, because they mostly wait for a broker, or for the session of the killed pod to end.
 describe('the test of the group (needs Docker)', () => {
   test.concurrent('passes', async () => {
     expect(await npmTest(installed, 'group')).toEqual(passes)
+  })
+
+  test.concurrent('has a broker that can run a transaction', async () => {
+    const result = await runIn(installed, process.execPath, ['-e', transacting], true)
+    expect(result).toEqual({ status: 0, output: expect.stringContaining('its marker are written') })
   })
 
   test.concurrent('finds lost orders if onPartitionsAssigned does not seek', async () => {
