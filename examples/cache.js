@@ -57,7 +57,7 @@ const assignor = cooperativeStickyAssignor({
   // The slow part: the partitions' owner goes on consuming until this has resolved.
   async onWarmUp({ partitions, signal }) {
     signal.addEventListener('abort', () => drop(warmed, partitions))
-    for (const partition of partitions.orders) {
+    for (const partition of partitions.orders ?? []) {
       const orders = await new Orders().catchUp(partition, signal)
       signal.throwIfAborted()
       warmed.set(partition, orders)
