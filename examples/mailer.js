@@ -1,16 +1,12 @@
 'use strict'
 // Stands for two clients of a mail service, in the examples of back-pressure.
-const { EventEmitter } = require('node:events')
+const { setTimeout: sleep } = require('node:timers/promises')
 
-// An outbox that has stored a mail when add() resolves. It sends one mail a second, and emits 'drain' when it is empty.
-const outbox = new EventEmitter()
-let waiting = 0
-outbox.isFull = () => waiting >= 10
-outbox.add = async mail => {
-  console.log(`Queued ${mail}`)
-  waiting++
+// A slow API. It has taken a mail when deliver() resolves.
+async function deliver(mail) {
+  await sleep(50)
+  console.log(`Delivered ${mail}`)
 }
-setInterval(() => waiting > 0 && --waiting === 0 && outbox.emit('drain'), 1000).unref()
 
 // An API that takes 20 mails a minute, and then refuses them as with HTTP status 429.
 let quota = 20
@@ -22,4 +18,4 @@ async function send(mail) {
   return {}
 }
 
-module.exports = { outbox, send }
+module.exports = { deliver, send }

@@ -229,14 +229,50 @@ test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
   expect(await program.end('SIGTERM')).toBe(0)
 })
 
-// The simulation plays their pauses, in scripts/back-pressure.ts.
+// The simulation plays their faults, in scripts/lives.ts and scripts/back-pressure.ts.
 test.each([
-  ['back-pressure.js', /^Queued \{/, 10],
-  ['rate-limit.js', /^Sent \{/, 20],
-])('%s: reads up to the limit of mailer.js, and ends at SIGTERM', async (file, line, limit) => {
+  ['slow-handler.js', /^Delivered \{/],
+  ['rate-limit.js', /^Sent \{/],
+])('%s: passes mails to mailer.js, and ends at SIGTERM', async (file, line) => {
   const program = start(file)
-  await until(`${limit} mails`, () => linesOf(program, line).length >= limit, { explain })
+  await until('20 mails', () => linesOf(program, line).length >= 20, { explain })
   expect(await program.end('SIGTERM')).toBe(0)
+})
+
+test('back-pressure.js: with a full queue, a deploy loses and repeats no mail, and a kill loses none', async () => {
+  const topic = 'queued-mails'
+  await createTopics(sharedAdmin, { [topic]: 4 })
+  const producer = clientOf(sharedKafka).producer({ idempotent: true, maxInFlightRequests: 1 })
+  let sent = 0
+  async function sendMails() {
+    await producer.connect()
+    for (const partition of [0, 1, 2, 3])
+      await producer.send({ topic, messages: Array.from({ length: 40 }, () => ({ partition, value: `${sent++}` })) })
+    await producer.disconnect()
+  }
+  const delivered = () => consumers.flatMap(program => linesOf(program, /^Delivered \d+$/))
+  const deliversAll = () => until('that all mails are delivered', () => new Set(delivered()).size === sent, { explain })
+  async function fillsItsQueue(program: Program) {
+    const pauses = () => linesOf(program, /Pausing fetching/).length
+    const before = pauses()
+    await sendMails()
+    await until('that the queue is full', () => pauses() > before, { explain })
+  }
+
+  const old = start('back-pressure.js', { TOPIC: topic })
+  const next = start('back-pressure.js', { TOPIC: topic })
+  await settled('back-pressure', 2, [topic])
+  await fillsItsQueue(old)
+  expect(await old.end('SIGTERM')).toBe(0)
+  await deliversAll()
+  expect(delivered()).toHaveLength(sent)
+
+  await fillsItsQueue(next)
+  await next.end('SIGKILL')
+  start('back-pressure.js', { TOPIC: topic })
+  await deliversAll()
+  // Only the mail that was under way can repeat.
+  expect(delivered().length).toBeLessThanOrEqual(sent + 1)
 })
 
 describe('nestjs', () => {

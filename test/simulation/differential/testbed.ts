@@ -8,7 +8,7 @@ import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { Partition } from '../kafka/cluster'
 import type { BatchOptions } from '../kafka/log'
 import { errors } from '../kafka/protocol'
-import { sleep } from '../runtime/clock'
+import { Process, sleep } from '../runtime/clock'
 import { Host, place } from '../runtime/host'
 import type { Link } from '../runtime/network'
 import type { Deliberate } from './allowed'
@@ -49,6 +49,7 @@ export class Testbed extends Simulation {
   readonly figures: Record<string, unknown> = {}
   readonly expected = new Map<string, Expected>()
   private readonly hosts = new Map<string, Host>()
+  private processes = 0
 
   constructor(
     readonly setup: Setup,
@@ -212,9 +213,18 @@ export class Testbed extends Simulation {
   }
   /** Starts a service in its own process, so that it can be killed. By default all such processes share a host. */
   spawn(service: Service, run?: RunOptions, host = 'shared'): Promise<Service> {
-    if (!this.hosts.has(host)) this.hosts.set(host, new Host(host))
-    place(service.process, this.hosts.get(host)!)
+    this.place(service.process, host)
     return new Promise(resolve => service.process.run(() => resolve(service.start(run))))
+  }
+  /** A process that creates its service later, with the option `runsIn`. By default it has a host to itself. */
+  createProcess(host?: string): Process {
+    const process = new Process(1000 + this.processes, `p${this.processes++}`)
+    this.place(process, host ?? process.name)
+    return process
+  }
+  private place(process: Process, host: string) {
+    if (!this.hosts.has(host)) this.hosts.set(host, new Host(host))
+    place(process, this.hosts.get(host)!)
   }
   kill(service: Service) {
     service.process.kill()

@@ -80,7 +80,7 @@ export const requests = {
   SyncGroup: api(14, 3, { ...groupMember, assignments: [{ id: string, bytes }] }),
   Heartbeat: api(12, 3, groupMember),
   LeaveGroup: api(13, 3, { groupId: string, members: [memberIds] }),
-  DescribeGroups: api(15, 2, {}),
+  DescribeGroups: api(15, 2, { ids: [string] }),
   OffsetCommit: api(8, 5, { groupId: string, generation: int32, memberId: string, topics: byTopic(committed) }),
   OffsetFetch: api(
     9,
@@ -88,8 +88,8 @@ export const requests = {
     { groupId: string, topics: partitionIds, requireStable: since(7, int8) },
     { max: 7, flexibleSince: 6 },
   ),
-  InitProducerId: api(22, 1, {}),
-  AddOffsetsToTxn: api(25, 1, {}),
+  InitProducerId: api(22, 1, { id: string, timeoutMs: int32 }),
+  AddOffsetsToTxn: api(25, 1, { id: string, ...producer }),
   TxnOffsetCommit: api(
     28,
     1,

@@ -129,14 +129,14 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     respond({ error, members })
   },
 
-  DescribeGroups(_, { broker, cluster, log, respond }) {
+  DescribeGroups({ ids: [id = ''] }, { broker, cluster, log, respond }) {
     const { group } = cluster
     const error = coordinatorError(cluster, broker)
     const client = { clientId: 'client', host: '/' }
     const describe = (member: GroupMember) => ({ ...member, ...client, metadata: member.protocols[0]?.metadata })
     const [state, members] = error ? ['', []] : [stateNames[group.state], group.all.map(describe)]
     log(group.state, error)
-    const description = { error, id: 'group', state, type: 'consumer', protocol: group.protocol ?? '', members }
+    const description = { error, id, state, type: 'consumer', protocol: group.protocol ?? '', members }
     respond({ groups: [cluster.distortGroup?.(description) ?? description] })
   },
 

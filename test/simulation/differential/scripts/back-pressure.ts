@@ -1,15 +1,9 @@
-// Runs the text of the two examples of back-pressure, each as it is and in the naive form that it warns of.
-import { EventEmitter } from 'node:events'
-import { launch, read, type World } from '../example-process'
-import { sleep, some, sum } from '../helpers'
+// Runs the text of the two examples that pause, each as it is and in the naive form that it warns of.
+import { launch, type World } from '../examples/launch'
+import { changed, read } from '../examples/source'
+import { fail, sleep, some, sum } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
-
-function changed(code: string, from: string | RegExp, to: string): string {
-  const result = code.replace(from, to)
-  if (result === code) throw new Error(`the example has no ${from}`)
-  return result
-}
 
 const worldOf = (sim: Testbed, mailer: object): World => ({
   sim,
@@ -22,28 +16,26 @@ const worldOf = (sim: Testbed, mailer: object): World => ({
 const backPressure = () => read('examples/back-pressure.js')
 const resumingPaused = () => changed(backPressure(), /for \(const resume of .*/, 'consumer.resume(consumer.paused())')
 
-/** Both partitions are paused. One is with a visitor when the outbox drains, and then comes back. */
+/** Both partitions are paused. One is with a visitor when the queue empties, and then comes back. */
 const pausedPartitionReturns =
   (code: () => string, unreadPartitions: number): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 2, records: 5 })
-    let isFull = true
-    const outbox = Object.assign(new EventEmitter(), { add() {}, isFull: () => isFull })
-    const world = worldOf(sim, { outbox })
+    const sim = testbed({ partitions: 2, records: 100 })
+    let isDown = true
+    const world = worldOf(sim, { deliver: () => (isDown ? fail('the mail service is away') : sleep(10)) })
     await launch(world, 'first', code())
     await sleep(10_000)
-    sim.check('handled while the outbox is full', sim.handled.length, 2)
+    sim.check('records in the queue, with the one at which the second partition pauses', sim.handled.length, 51)
     const stopVisitor = await launch(world, 'visitor', code())
     await sleep(10_000)
     sim.check('partitions of the first pod', sim.services[0]!.status!.partitions, 1)
-    isFull = false
-    outbox.emit('drain')
+    isDown = false
     await sleep(10_000)
     await stopVisitor()
     sim.fill(5)
     await sleep(120_000)
-    sim.check('unread partitions', sim.committed.filter(offset => offset < 10).length, unreadPartitions)
-    sim.expect({ crashes: 0, duplicates: 0 })
+    sim.check('unread partitions', sim.committed.filter(offset => offset < 105).length, unreadPartitions)
+    sim.expect({ crashes: 0 })
   }
 
 const rateLimit = () => read('examples/rate-limit.js')

@@ -1,101 +1,10 @@
-// Runs the text of the README's and examples/' services. A call that they await fails once or is slow once, at each
-// place and in each process, while partitions move away and come back. No record may be lost.
-import { compiled, launch, read, storedLines, type World } from '../example-process'
+// What buffer.js has to do besides keeping its promise, and the lives of all examples.
+import { launch, storedLines, type World } from '../examples/launch'
+import { read } from '../examples/source'
 import { fail, range, sleep, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
-
-interface Example {
-  code(): string
-  /** The functions that it awaits, of `node:fs/promises`, of its SQL module or of the consumer. */
-  awaits: string[]
-  /** Matches the line that it prints or stores for a record. Its groups `offset` and `count`, from 1, say which one. */
-  prints: RegExp
-  topics?: string[]
-}
-
-const ownOffsets: Example = {
-  code: () => read('examples/postgres/own-offsets.js'),
-  awaits: ['createTables', 'loadOffsets', 'saveOnce'],
-  prints: /@(?<offset>\d+) is order (?<count>\d+)$/,
-}
-
-const examples: Record<string, Example> = {
-  'the README': {
-    code: () => compiled('examples/consumer.mts'),
-    awaits: ['connect', 'subscribe', 'run'],
-    prints: /^{"partition":\d,"msg":"{\\"order\\":\\"\d-(?<offset>\d+)/,
-  },
-  'partition-cache.mts': {
-    code: () => compiled('examples/partition-cache.mts'),
-    awaits: ['readFile', 'appendFile'],
-    prints: /^{"partition":\d,"topic":"orders","offset":(?<offset>\d+),.*"orders":(?<count>\d+)/,
-    topics: ['payments'],
-  },
-  'own-offsets.js': ownOffsets,
-  // The commits to Kafka would hide a seek that is missed.
-  'own-offsets.js without autoCommit': {
-    ...ownOffsets,
-    code: () => ownOffsets.code().replace('.run({', '$& autoCommit: false,'),
-  },
-  'cache.js': {
-    code: () => read('examples/cache.js'),
-    awaits: ['readFile', 'appendFile'],
-    prints: /of the (?<count>\d+) orders up to offset (?<offset>\d+)/,
-  },
-  'join.js': {
-    code: () => read('examples/join.js'),
-    awaits: ['commitOffsets'],
-    prints: /^order \d-(?<offset>\d+) is paid/,
-    topics: ['payments'],
-  },
-  'buffer.js': {
-    code: () => read('examples/postgres/buffer.js'),
-    awaits: ['createTables', 'write', 'commitOffsets'],
-    prints: /^\d (?<offset>\d+) {/,
-  },
-}
-
-const losesNothing =
-  ({ code, prints, topics = [] }: Example, faulty: string, fault: () => unknown): Script =>
-  async testbed => {
-    const sim = testbed({ partitions: 2 })
-    for (const topic of topics) sim.createTopic(topic, 2)
-    const places = new Set<string>()
-    const before = (process: string, name: string) => {
-      const place = `${process} ${new Error().stack!.match(/\bexample:\d+:\d+/g)}`
-      return name === faulty && !places.has(place) && places.add(place) && fault()
-    }
-    const world: World = { sim, files: new Map(), output: new Set(), before }
-    const traffic = setInterval(() => {
-      for (const { topic, id } of sim.cluster.partitions) sim.cluster.produce(topic, id, 1)
-    }, 1000)
-    await launch(world, 'first', code())
-    // The first visitor leaves while a slow call still runs, and the second one stays until all have ended.
-    for (const stayMs of [17_000, 150_000]) {
-      await sleep(103_500)
-      const stop = await launch(world, `visitor ${stayMs}`, code())
-      await sleep(stayMs)
-      await stop()
-    }
-    await sleep(60_000)
-    clearInterval(traffic)
-    await sleep(60_000)
-    const lines = new Set([...world.output, ...storedLines(world)])
-    const results = [...lines].flatMap<Record<string, string>>(line => prints.exec(line)?.groups ?? [])
-    const inBothPartitions = (offset: number) => results.filter(each => Number(each.offset) === offset).length === 2
-    sim.check('faults', places.size, count => count > 0)
-    sim.check(
-      'lost',
-      range(sim.partition().end).filter(offset => !inBothPartitions(offset)),
-      [],
-    )
-    sim.check(
-      'miscounted',
-      results.filter(({ offset, count }) => count && Number(count) !== Number(offset) + 1).length,
-      0,
-    )
-  }
+import lives from './lives'
 
 const faults = { fails: () => fail('the database is away'), 'takes 40 s': () => sleep(40_000) }
 
@@ -212,12 +121,5 @@ export default Object.fromEntries([
   ],
   ['example: buffer.js passes a record that comes again to a write only once', withoutStock(writesNoRecordTwiceAtOnce)],
   ...bufferScripts,
-  ...Object.entries(examples).flatMap(([name, example]) =>
-    example.awaits.flatMap(call =>
-      Object.entries(faults).map(([what, fault]) => [
-        `example: ${name} loses no record if ${call}() ${what}`,
-        withoutStock(losesNothing(example, call, fault)),
-      ]),
-    ),
-  ),
+  ...Object.entries(lives),
 ]) satisfies Scripts

@@ -7,7 +7,8 @@ import type { AssignorOptions } from '../../../../src'
 import { rewind } from '../../../support/rewind'
 import { rebalanceEvents } from '../../driver/events'
 import type { EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
-import { compiled, launch, read, storedLines, type World } from '../example-process'
+import { launch, storedLines, type World } from '../examples/launch'
+import { compiled, read } from '../examples/source'
 import { at, range, sleep, stopAll, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
@@ -87,9 +88,9 @@ const statelessExamples: Record<string, () => string> = {
     ]),
   ),
   'orders/consumer.js': () =>
-    `const exports = {}\n${read('examples/orders/consumer.js')}`.replace(
+    read('examples/orders/consumer.js').replace(
       "require('./settings')",
-      "{ kafka: new (require('kafkajs').Kafka)(), logger: require('pino')(), topic: 'orders' }",
+      "{ kafka: new (require('kafkajs').Kafka)(), logger: require('pino')(), topic: 'orders', groupId: 'g' }",
     ),
   'signal-listeners.js': entering('examples/signal-listeners.js', /^consume\(\)$/m, 'consume'),
   'tracing.js': entering('examples/tracing.js', /^consume\(\)$/m, 'consume'),
@@ -97,11 +98,10 @@ const statelessExamples: Record<string, () => string> = {
   'terminus/server.js': () =>
     entering('examples/terminus/server.js', /^server\.listen.*/m, 'consume')().replace(
       "require('@godaddy/terminus')",
-      "{ createTerminus: (_, { beforeShutdown }) => process.once('SIGTERM', beforeShutdown) }",
+      "{ createTerminus: (_, { beforeShutdown }) => process.once('SIGTERM', () => beforeShutdown().then(process.exit)) }",
     ),
-  'fastify/app.js': () => `const module = {}
-    ${read('examples/fastify/app.js')}
-    const addHook = (name, hook) => name === 'preClose' && process.once('SIGTERM', hook)
+  'fastify/app.js': () => `${read('examples/fastify/app.js')}
+    const addHook = (name, hook) => name === 'preClose' && process.once('SIGTERM', () => hook().then(process.exit))
     return () => module.exports({ get() {}, addHook })`,
   // The simulation has one group, so only the first of the consumers runs.
   'several-consumers.js': () =>
