@@ -2,14 +2,13 @@
 import type { Random } from '../../runtime/random'
 import { sleep } from '../helpers'
 import type { Testbed } from '../testbed'
-import { remote } from './stand-ins'
 
 export class Downstream {
   /** By the id of an order: how often it has arrived. */
   readonly arrivals = new Map<number, number>()
   /** The results that are false, whatever the example promises. */
   readonly wrong: string[] = []
-  private failsUntil = 0
+  failsUntil = 0
   private nextHangMs = 0
 
   constructor(
@@ -36,7 +35,7 @@ export class Downstream {
   }
 
   /** A call from the running process. One that fails may have taken effect, as after a timeout. */
-  async call<Result>(effect: () => Result): Promise<Result> {
+  readonly call = async <Result>(effect: () => Result): Promise<Result> => {
     const { random, sim } = this
     const hangMs = this.nextHangMs
     this.nextHangMs = 0
@@ -49,10 +48,5 @@ export class Downstream {
     await sleep((1 - share) * ms)
     if (fails) throw new Error('the downstream is away')
     return result as Result
-  }
-
-  /** A module whose functions are such calls. */
-  module(functions: Parameters<typeof remote>[0]) {
-    return remote(functions, effect => this.call(effect))
   }
 }

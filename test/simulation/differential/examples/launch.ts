@@ -4,7 +4,7 @@ import { rebalanceEvents } from '../../driver/events'
 import { sleep } from '../helpers'
 import type { Testbed } from '../testbed'
 import { ExampleProcess } from './process'
-import { anyDatabase, fileSystem, remote } from './stand-ins'
+import { type Call, fileSystem, remote, sqlModule } from './stand-ins'
 
 /** What the processes of one test share. */
 export interface World {
@@ -25,7 +25,7 @@ export const storedLines = ({ files }: World) => [...files.values()].flatMap(tex
 /** Runs an example as a process, which is started again if it fails. Resolves with a function that stops it. */
 export async function launch(world: World, name: string, code: string): Promise<() => Promise<unknown>> {
   const { sim, files, output, env, version } = world
-  const call: Parameters<typeof remote>[1] = async (effect, key, values) => {
+  const call: Call = async (effect, key, values) => {
     await world.before(name, key, values)
     return effect()
   }
@@ -35,7 +35,7 @@ export async function launch(world: World, name: string, code: string): Promise<
   }
   const modules = {
     'node:fs/promises': remote(fs, call),
-    './buffer-sql': remote({ ...anyDatabase, write }, call),
+    './buffer-sql': sqlModule({ write }, call),
     ...world.modules,
   }
   const contentOf = (_topic: string, partition: number, offset: number) => ({

@@ -46,7 +46,10 @@ export interface Example {
   readonly skipsInvalidOrders?: boolean
   /** Changes the text of its files. */
   edit?(text: string, file: string): string
-  /** kafkajs' own loop can crash when it is stopped during its start, and finishes a batch that it has lost. */
+  /**
+   * kafkajs' own loop can crash when it is stopped during its start, finishes a batch that it has lost, and can deliver
+   * the records of aborted transactions.
+   */
   readonly runsKafkaJSLoop?: boolean
   /** The checker judges every life too. These are its rules that do not hold for the example, each with the reason. */
   readonly breaks?: Setup['breaks']
@@ -96,8 +99,12 @@ const faults = {
     await freezeAtAwait(cast)
     await sleep(cast.freezer.thawsAt - cast.sim.now)
   },
-  'a pod is cut off from Kafka': ({ sim, fleet, random }) =>
-    sim.network.cuts.set(fleet.anyProcess.process.name, sim.now + longMs(random)),
+  'a pod is cut off from Kafka'({ sim, fleet, random }) {
+    const { name } = fleet.anyProcess.process
+    sim.network.cuts.set(name, sim.now + longMs(random))
+    // If it is stopped meanwhile, it gives its commits up.
+    sim.recorder.mayLeaveUncommitted.add(name)
+  },
 } satisfies Events
 
 const troubles = {
@@ -206,7 +213,7 @@ export async function play(sim: Testbed, file: string, example: Example, compile
   sim.log('the life ends')
   let hasStalled = !(await catchesUp())
   // An offset that is not committed, or has gone back, shows only when the next pod starts from it.
-  await sleep(freezer.thawsAt - sim.now)
+  await sleep(Math.max(freezer.thawsAt, downstream.failsUntil) - sim.now)
   await fleet.stopAll()
   fleet.add()
   hasStalled ||= !(await catchesUp())
@@ -217,6 +224,7 @@ export async function play(sim: Testbed, file: string, example: Example, compile
   const mayRepeat = repeats === 'always' || (repeats === 'after a fault' && !isFaultless)
   const crashes = example.runsKafkaJSLoop ? 0 : sim.crashes
   const expected = due()
+  if (example.runsKafkaJSLoop) for (const { id, fate } of input.orders) if (fate === 'aborted') expected.add(id)
   const arrivals = [...downstream.arrivals]
   return {
     hasStalled,
@@ -231,7 +239,8 @@ export async function play(sim: Testbed, file: string, example: Example, compile
 export function lifeOf(file: string, example: Example): Script {
   const compiled: Compiled = new Map()
   return async testbed => {
-    const breaks = example.runsKafkaJSLoop ? { twoOwners: "it runs kafkajs' loop" } : example.breaks
+    const reason = "it runs kafkajs' loop"
+    const breaks = example.runsKafkaJSLoop ? { twoOwners: reason, aborted: reason } : example.breaks
     const sim = testbed({ breaks: breaks ?? {} })
     const { hasStalled, lost, repeated, wrong, failuresWithoutFault } = await play(sim, file, example, compiled)
     sim.check('whether it has stalled', hasStalled, false)

@@ -5,7 +5,7 @@ import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
 import { range, topic } from '../helpers'
 import type { Example, Life } from './life'
 import { changed } from './source'
-import { anyDatabase, fileSystem } from './stand-ins'
+import { fileSystem, remote, sqlModule } from './stand-ins'
 import { Transactions } from './transactions'
 
 export const orderIn = (value: unknown): number => JSON.parse(String(value)).order
@@ -20,7 +20,7 @@ function rowFiles({ input, downstream }: Life) {
     if (!downstream.arrivals.has(id)) downstream.gets(id)
     fs.appendFile(path, line)
   }
-  const module = downstream.module({ ...fs, appendFile })
+  const module = remote({ ...fs, appendFile }, downstream.call)
   return () => ({ 'node:fs/promises': module })
 }
 
@@ -31,7 +31,7 @@ function expectCount({ input, downstream }: Life, line: string, count: number, .
 }
 
 const mailer: Example['standIns'] = ({ downstream }) => ({
-  modules: () => ({ './mailer': downstream.module({ deliver: mail => downstream.gets(orderIn(mail)) }) }),
+  modules: () => ({ './mailer': remote({ deliver: mail => downstream.gets(orderIn(mail)) }, downstream.call) }),
 })
 
 const ownOffsets: Example = {
@@ -50,7 +50,7 @@ const ownOffsets: Example = {
       downstream.gets(orderIn(message.value))
       return true
     }
-    const database = downstream.module({ ...anyDatabase, loadOffsets: () => [...offsets.values()], saveOnce })
+    const database = sqlModule({ loadOffsets: () => [...offsets.values()], saveOnce }, downstream.call)
     return { modules: () => ({ './own-offsets-sql': database }) }
   },
 }
@@ -87,7 +87,7 @@ export const outbox: { file: string; example: Example } = {
         const events = new EventEmitter()
         const isFull = () => sim.now % 10_000 < 4000
         setInterval(() => isFull() || events.emit('drain'), 2000)
-        const { add } = downstream.module({ add: mail => downstream.gets(orderIn(mail)) })
+        const { add } = remote({ add: mail => downstream.gets(orderIn(mail)) }, downstream.call)
         return { './mailer': { outbox: Object.assign(events, { add, isFull }) } }
       },
     }),
@@ -133,7 +133,7 @@ export const examples: Record<string, Example> = {
         downstream.gets(orderIn(mail))
         return {}
       }
-      return { modules: () => ({ './mailer': downstream.module({ send }) }) }
+      return { modules: () => ({ './mailer': remote({ send }, downstream.call) }) }
     },
   },
 
@@ -168,6 +168,7 @@ export const examples: Record<string, Example> = {
   },
 
   'transactions.mts': invoicing,
+  'producer-per-partition.js': invoicing,
 
   'postgres/buffer.js': {
     promise: 'loses nothing, and repeats nothing in a deploy',
@@ -176,7 +177,7 @@ export const examples: Record<string, Example> = {
       function write(records: KafkaMessage[]) {
         for (const { value } of records) downstream.gets(orderIn(value))
       }
-      return { modules: () => ({ './buffer-sql': downstream.module({ ...anyDatabase, write }) }) }
+      return { modules: () => ({ './buffer-sql': sqlModule({ write }, downstream.call) }) }
     },
   },
 
@@ -195,7 +196,7 @@ export const examples: Record<string, Example> = {
         for (const id of orders) downstream.gets(id)
         return rows.set(customer, { orders, version: (version ?? 0) + 1 }).get(customer)
       }
-      const database = downstream.module({ ...anyDatabase, read, writeIfUnchanged })
+      const database = sqlModule({ read, writeIfUnchanged }, downstream.call)
       class LRUCache extends Map {
         constructor(_options: object) {
           super()
@@ -212,7 +213,7 @@ export const examples: Record<string, Example> = {
       const files = new Map<string, string>()
       let drafts = 0
       const modules = {
-        'node:fs/promises': downstream.module(fileSystem(files)),
+        'node:fs/promises': remote(fileSystem(files), downstream.call),
         'node:crypto': { randomUUID: () => `draft-${drafts++}` },
       }
       function afterLastStop() {

@@ -1,12 +1,10 @@
 // Stand-ins that both the scripts and the lives give to examples.
 
 type Functions = Record<string, (...values: never[]) => unknown>
+/** A call of something outside the process. It decides when the call takes effect. */
+export type Call = (effect: () => unknown, name: string, values: unknown[]) => Promise<unknown>
 
-/** Makes each of `functions` a call of something outside the process. `call` decides when it takes effect. */
-export const remote = (
-  functions: Functions,
-  call: (effect: () => unknown, name: string, values: unknown[]) => Promise<unknown>,
-) =>
+export const remote = (functions: Functions, call: Call) =>
   Object.fromEntries(
     Object.entries(functions).map(([name, run]) => [
       name,
@@ -31,5 +29,8 @@ export function fileSystem(files: Map<string, string>) {
   }
 }
 
-/** What each SQL module of examples/postgres has. The SQL itself is tested in integration/suite/postgres.test.ts. */
-export const anyDatabase = { createTables() {}, close() {} }
+/** A module of SQL in examples/postgres. The SQL itself is tested in integration/suite/postgres.test.ts. */
+export const sqlModule = (queries: Functions, call: Call) => ({
+  ...remote({ createTables() {}, ...queries }, call),
+  async close() {},
+})
