@@ -1,60 +1,18 @@
 // One random life of an example: its input, its downstream, and what happens to its pods. The example is judged by its
 // promise, and by what the downstream has got in the end.
 import type { ConsumerEvent } from '../../driver/events'
-import { createRandom, mix, type Random } from '../../runtime/random'
+import { createRandom, mix } from '../../runtime/random'
 import { range, sleep, topic } from '../helpers'
 import type { Script } from '../script'
-import type { Setup, Testbed } from '../testbed'
+import type { Testbed } from '../testbed'
 import { Downstream } from './downstream'
+import { drawEvents } from './events'
+import { type Example, type Life, promises, type StandIns } from './example'
 import { Fleet } from './fleet'
 import { Freezer } from './freezer'
 import { Input } from './input'
 import { ExampleProcess, type Surroundings } from './process'
 import { read, toCommonJS, withAwaitHooks } from './source'
-
-/** What each promise allows. Nothing may ever be lost, and no result may be false. */
-export const promises = {
-  'loses nothing': { repeats: 'always' },
-  'loses nothing, and repeats nothing in a deploy': { repeats: 'after a fault' },
-  'counts each record once': { repeats: 'never' },
-  'writes each output once': { repeats: 'never' },
-} as const
-
-export interface Life {
-  readonly sim: Testbed
-  readonly random: Random
-  readonly input: Input
-  readonly downstream: Downstream
-  /** Whether the life has only starts and stops, and a downstream that is at most slow. */
-  readonly isFaultless: boolean
-}
-
-/** The stand-ins of one life, which tell `downstream` what arrives. */
-export interface StandIns extends Partial<Pick<Surroundings, 'modules' | 'print' | 'producer'>> {
-  /** For an example that saves when it stops: tells `downstream` what it has saved. */
-  afterLastStop?(): void
-}
-
-export interface Example {
-  readonly promise: keyof typeof promises
-  /**
-   * What it does with the topic `payments`. It reads it `always`, or as `pairs` with the orders. Otherwise some lives add
-   * it to the subscription: for the example's handler if that takes `any` topic, and else for `another handler`.
-   */
-  readonly payments: 'always' | 'pairs' | 'any' | 'another handler'
-  /** Whether it writes nothing for an invalid order. */
-  readonly skipsInvalidOrders?: boolean
-  /** Changes the text of its files. */
-  edit?(text: string, file: string): string
-  /**
-   * kafkajs' own loop can crash when it is stopped during its start, finishes a batch that it has lost, and can deliver
-   * the records of aborted transactions.
-   */
-  readonly runsKafkaJSLoop?: boolean
-  /** The checker judges every life too. These are its rules that do not hold for the example, each with the reason. */
-  readonly breaks?: Setup['breaks']
-  standIns(life: Life): StandIns
-}
 
 const unrecorded: ConsumerEvent[] = [
   'REBALANCING',
@@ -65,61 +23,6 @@ const unrecorded: ConsumerEvent[] = [
   'START_BATCH_PROCESS',
   'COMMIT_OFFSETS',
 ]
-
-type Cast = Life & { fleet: Fleet; freezer: Freezer }
-type Events = Record<string, (cast: Cast) => unknown>
-
-const longMs = (random: Random) => random.between(15_000, 60_000)
-
-const changes = {
-  'a deploy': ({ fleet, random }) => fleet.deploy(random.pick(['new pods first', 'old pods first', 'all at once'])),
-  'a rolling deploy': ({ fleet }) => fleet.deploy('new pods first'),
-  scaling: ({ fleet, random }) =>
-    fleet.pods.length > 1 && random.chance(0.5) ? fleet.stop(random.pick(fleet.pods)) : fleet.add(),
-  async 'a visit, so that partitions leave and come back'({ fleet, random }) {
-    const visitor = fleet.add()
-    await sleep(random.logUniform(200, 20_000))
-    await fleet.stop(visitor)
-  },
-} satisfies Events
-
-async function freezeAtAwait({ fleet, freezer, random }: Cast) {
-  freezer.setTrap(longMs(random))
-  await sleep(3000)
-  // A deploy leads through the start, the callbacks and the shutdown.
-  if (freezer.isWaiting) await fleet.deploy('new pods first')
-}
-
-const faults = {
-  'a kill and a restart': ({ fleet }) => fleet.anyProcess.end('SIGKILL'),
-  'the loss of a host': ({ fleet, random }) => fleet.replace(random.pick(fleet.pods)),
-  'a freeze': ({ fleet, freezer, random }) => freezer.freeze(fleet.anyProcess, longMs(random)),
-  'a freeze at an await': freezeAtAwait,
-  async 'a freeze at an await, to its end'(cast) {
-    await freezeAtAwait(cast)
-    await sleep(cast.freezer.thawsAt - cast.sim.now)
-  },
-  'a pod is cut off from Kafka'({ sim, fleet, random }) {
-    const { name } = fleet.anyProcess.process
-    sim.network.cuts.set(name, sim.now + longMs(random))
-    // If it is stopped meanwhile, it gives its commits up.
-    sim.recorder.mayLeaveUncommitted.add(name)
-  },
-} satisfies Events
-
-const troubles = {
-  'the downstream fails for a while': ({ downstream, random }) => downstream.failFor(random.logUniform(2000, 90_000)),
-  'the downstream hangs once': ({ downstream, random }) => downstream.hangOnce(random.between(10_000, 90_000)),
-} satisfies Events
-
-function drawEvents({ random, isFaultless }: Life) {
-  const pick = (events: Events) => random.pick(Object.entries(events))
-  const events = range(random.int(1, 3)).map(() => pick(isFaultless || random.chance(0.4) ? changes : faults))
-  if (isFaultless) return events
-  for (const event of random.chance(0.5) ? [pick(faults), pick(troubles)] : [pick(faults)])
-    events.splice(random.int(0, events.length), 0, event)
-  return events
-}
 
 function drawLife(sim: Testbed, file: string, { payments, skipsInvalidOrders = false }: Example): Life {
   // With the file's name, the few seeds of the suite give each example other lives.

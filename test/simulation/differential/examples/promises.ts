@@ -3,7 +3,7 @@
 import { EventEmitter } from 'node:events'
 import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
 import { range, topic } from '../helpers'
-import type { Example, Life } from './life'
+import type { Example, Life } from './example'
 import { changed } from './source'
 import { fileSystem, remote, sqlModule } from './stand-ins'
 import { Transactions } from './transactions'
@@ -55,7 +55,11 @@ const ownOffsets: Example = {
   },
 }
 
+/** A late call may finish its record or batch, but the recorder cannot tell that from the start of the next record. */
+const withEachBatch = { twoOwners: 'the recorder takes the end of one record in a batch for the start of the next' }
+
 const invoicing: Example = {
+  breaks: withEachBatch,
   promise: 'writes each output once',
   payments: 'any',
   // As the example's comment advises.
@@ -125,7 +129,7 @@ export const examples: Record<string, Example> = {
   'rate-limit.js': {
     promise: 'loses nothing, and repeats nothing in a deploy',
     payments: 'any',
-    breaks: { twoOwners: 'the recorder takes a resolveOffset() for the start of the next record, also in a late call' },
+    breaks: withEachBatch,
     standIns({ sim, random, downstream }) {
       const limitMs = random.pick([0, 3000, 12_000])
       function send(mail: Buffer) {

@@ -3,7 +3,7 @@
 import type { Message, ProducerConfig, ProducerRecord, Transaction } from 'kafkajs'
 import type { Exchange } from '../../kafka/cluster'
 import { range, sleep } from '../helpers'
-import type { Life } from './life'
+import type { Life } from './example'
 import type { ExampleProcess } from './process'
 
 const invalidProducerEpoch = { type: 'INVALID_PRODUCER_EPOCH', code: 47, retriable: false }
