@@ -68,6 +68,7 @@ const assignor = cooperativeStickyAssignor({
   onPartitionsLost: event => forget(event),
   onPartitionsAssigned: event => forget(event), // that mail may have failed, and still be queued
 })
+
 const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
 const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'back-pressure', partitionAssigners: [assignor] })

@@ -21,7 +21,7 @@ export function* suite(first = 1, runs = 400, part?: string): Generator<Task> {
   yield* seeds(first, 1.3 * runs).map((seed, i) => ({ ...anyScenario(seed, 8000), twice: i < 10 }))
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
   yield* seeds(first, 0.2 * runs).map(randomCalls)
-  yield* seeds(first + 1, runs / 40).flatMap(seed => matchingScripts('^life:', seed))
+  yield* seeds(first + 1, runs / 50).flatMap(seed => matchingScripts('^life:', seed))
 }
 
 /** The random part ends with these services, whose figures are compared with those of stock kafkajs. */

@@ -7,8 +7,9 @@ import { modulesOf } from '../../runner/execute'
 import { Testbed } from '../testbed'
 import type { Example } from './example'
 import { play } from './life'
-import { examples, orderIn, outbox } from './promises'
+import { examples, orderIn } from './promises'
 import { changed } from './source'
+import { outbox } from './variants'
 
 type Outcome = Awaited<ReturnType<typeof play>>
 

@@ -1,10 +1,8 @@
 // Each example that consumes, with its promise and its stand-ins, or with the reason why it needs no lives.
 // test/examples.test.ts fails if one is missing here, or if examples/README.md states another promise.
-import { EventEmitter } from 'node:events'
 import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
 import { range, topic } from '../helpers'
 import type { Example, Life } from './example'
-import { changed } from './source'
 import { fileSystem, remote, sqlModule } from './stand-ins'
 import { Transactions } from './transactions'
 
@@ -64,37 +62,12 @@ const invoicing: Example = {
   payments: 'any',
   // As the example's comment advises.
   skipsInvalidOrders: true,
-  edit: text =>
-    text.includes('flatMap(toInvoices)')
-      ? changed(
-          text,
-          'flatMap(toInvoices)',
-          "flatMap(each => (String(each.value) === 'invalid' ? [] : toInvoices(each)))",
-        )
-      : text,
+  edit: text => text.replace('.flatMap(toInvoices)', ".filter(({ value }) => String(value) !== 'invalid')$&"),
   standIns(life) {
     const transactions = new Transactions(life, ({ value }) =>
       life.downstream.gets(JSON.parse(String(value)).invoiceFor),
     )
     return { producer: (process, config) => transactions.producer(process, config) }
-  },
-}
-
-/** A queue that has stored a mail when `add()` resolves, and is full at times. */
-export const outbox: { file: string; example: Example } = {
-  file: 'test/simulation/differential/examples/outbox.js',
-  example: {
-    promise: 'loses nothing, and repeats nothing in a deploy',
-    payments: 'any',
-    standIns: ({ sim, downstream }) => ({
-      modules() {
-        const events = new EventEmitter()
-        const isFull = () => sim.now % 10_000 < 4000
-        setInterval(() => isFull() || events.emit('drain'), 2000)
-        const { add } = remote({ add: mail => downstream.gets(orderIn(mail)) }, downstream.call)
-        return { './mailer': { outbox: Object.assign(events, { add, isFull }) } }
-      },
-    }),
   },
 }
 

@@ -1,12 +1,14 @@
 // The random lives of the examples. Each seed gives another life.
 import { lifeOf } from '../examples/life'
-import { examples, outbox } from '../examples/promises'
+import { examples } from '../examples/promises'
+import { variants } from '../examples/variants'
 import { type Scripts, withoutStock } from '../script'
 
-export default Object.fromEntries([
-  ...Object.entries(examples).map(([file, example]) => [
-    `life: ${file} ${example.promise}`,
-    withoutStock(lifeOf(`examples/${file}`, example)),
-  ]),
-  [`life: a durable queue ${outbox.example.promise}`, withoutStock(lifeOf(outbox.file, outbox.example))],
-]) satisfies Scripts
+const programs = [
+  ...Object.entries(examples).map(([name, example]) => ({ name, file: `examples/${name}`, example })),
+  ...Object.entries(variants).map(([name, variant]) => ({ name, ...variant })),
+]
+
+export default Object.fromEntries(
+  programs.map(({ name, file, example }) => [`life: ${name} ${example.promise}`, withoutStock(lifeOf(file, example))]),
+) satisfies Scripts
