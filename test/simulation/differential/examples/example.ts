@@ -39,10 +39,7 @@ export interface Example {
   readonly skipsInvalidOrders?: boolean
   /** Changes the text of its files. */
   edit?(text: string, file: string): string
-  /**
-   * kafkajs' own loop can crash when it is stopped during its start, finishes a batch that it has lost, and can deliver
-   * the records of aborted transactions.
-   */
+  /** Excuses the bugs of that loop. If it is stopped while it joins, it can also crash, or outlast the grace period. */
   readonly runsKafkaJSLoop?: boolean
   /** The checker judges every life too. These are its rules that do not hold for the example, each with the reason. */
   readonly breaks?: Setup['breaks']

@@ -11,7 +11,7 @@ import { type Example, type Life, promises, type StandIns } from './example'
 import { Fleet } from './fleet'
 import { Freezer } from './freezer'
 import { Input } from './input'
-import { ExampleProcess, type Surroundings } from './process'
+import { ExampleProcess, type Exit, type Surroundings } from './process'
 import { read, toCommonJS, withAwaitHooks } from './source'
 
 const unrecorded: ConsumerEvent[] = [
@@ -125,7 +125,8 @@ export async function play(sim: Testbed, file: string, example: Example, compile
 
   const { repeats } = promises[example.promise]
   const mayRepeat = repeats === 'always' || (repeats === 'after a fault' && !isFaultless)
-  const crashes = example.runsKafkaJSLoop ? 0 : sim.crashes
+  const count = (exit: Exit) => fleet.exits.filter(each => each === exit).length
+  const failures = count(1) + (example.runsKafkaJSLoop ? 0 : sim.crashes + count('SIGKILL'))
   const expected = due()
   if (example.runsKafkaJSLoop) for (const { id, fate } of input.orders) if (fate === 'aborted') expected.add(id)
   const arrivals = [...downstream.arrivals]
@@ -134,17 +135,21 @@ export async function play(sim: Testbed, file: string, example: Example, compile
     lost: missing(),
     repeated: mayRepeat ? [] : arrivals.flatMap(([id, count]) => (count > 1 ? id : [])),
     wrong: [...downstream.wrong, ...arrivals.flatMap(([id]) => (expected.has(id) ? [] : `order ${id} has arrived`))],
-    failuresWithoutFault: isFaultless ? crashes + fleet.exits.filter(exit => exit !== 0).length : 0,
+    failuresWithoutFault: isFaultless ? failures : 0,
   }
+}
+
+const bugsOfKafkaJS = {
+  twoOwners: 'kafkajs finishes a batch that it has lost',
+  repeatedWithoutCause: 'kafkajs drops a commit that a rebalance has refused',
+  aborted: 'kafkajs can deliver the records of aborted transactions',
 }
 
 /** The script that plays the life of its seed. */
 export function lifeOf(file: string, example: Example): Script {
   const compiled: Compiled = new Map()
   return async testbed => {
-    const reason = "it runs kafkajs' loop"
-    const breaks = example.runsKafkaJSLoop ? { twoOwners: reason, aborted: reason } : example.breaks
-    const sim = testbed({ breaks: breaks ?? {} })
+    const sim = testbed({ breaks: example.runsKafkaJSLoop ? bugsOfKafkaJS : (example.breaks ?? {}) })
     const { hasStalled, lost, repeated, wrong, failuresWithoutFault } = await play(sim, file, example, compiled)
     sim.check('whether it has stalled', hasStalled, false)
     sim.check('lost', lost.length, 0)
