@@ -74,7 +74,7 @@ for (const [name, bug] of Object.entries(bugs))
 
 test('a build in another folder, with other line numbers, differs in no kind of run', async () => {
   const copy = plant('no bug', root, { pattern: /runner\.eachMessage\(payload\)/, replacement: '\n$&' })
-  const withStackTraces = matchingScripts('own-offsets.js loses no record if saveOnce.. fails')
+  const withStackTraces = matchingScripts('throws is the cause of a CRASH .cooperative')
   const tasks = [...withStackTraces, oneMember, randomService(1), randomCalls(1)]
   assert.deepEqual(await differencesFrom(copy, tasks), [null, null, null, null])
 })
