@@ -173,6 +173,11 @@ export const worseThanStock: Admitted[] = [
     needs: { defers: ['buffer'], maxBytesPerPartition: 'any' },
   },
   {
+    name: "a backlog's last records stay in a buffer that is rarely flushed, which stock's repeats would have filled",
+    ceilings: { drainMs: [1.7, 300] },
+    needs: { defers: ['buffer'], flushMs: [60_000], event: ['deploy'] },
+  },
+  {
     name: 'a hand-over makes both pods wait',
     ceilings: { startMs: [1.3, 5000], stopMs: [1, 8500] },
     needs: { handsOver: 'any' },
