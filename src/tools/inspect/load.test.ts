@@ -237,7 +237,14 @@ test('a member that is behind while its handlers are idle gets weights by traffi
   expect(text).not.toMatch(/set none by hand|partitionsConsumedConcurrently/)
 })
 
-test('at an ordinary rate, such a member is not told to measure either', async () => {
+test('a member that was idle until the last rebalance gave it a busy partition is left to measured weights', async () => {
+  const partitions = [2, 3].map(id => ({ topic: 't', id, share: 0.01, grain: 0 }))
+  const onlyA = { says: { load: { ...measuring.says.load, partitions } } }
+  growing(skewed, undefined, undefined, { each: reporting(0.6, 0.2), onlyA, lags: [50_000] })
+  expect(await watch()).not.toContain('cannot be measured')
+})
+
+test('at an ordinary rate, a member with idle handlers is not told to measure either', async () => {
   growing(even(4, 100), undefined, undefined, { each: measuring, onlyA: reporting(0.01, 0.01), lags: [50_000] })
   expect(await watch()).toMatch(/cannot be measured.*\n.*the pod are slow.*\n.*\nReplace the pod, or set fixed .*\n$/)
 })

@@ -2,6 +2,7 @@
 
 import { areNearlyIdle, figuresOf } from '../../assignment/measured-weights'
 import { nameOf } from '../../cluster/by-topic'
+import { namesOf } from '../../planner/partition-lists'
 import { sumOf } from '../../support/lists'
 import type { LiveGroup } from '../cluster/live-group'
 
@@ -18,11 +19,17 @@ export function sharesOf(group: LiveGroup): ReadonlyMap<string, number> | null {
   return new Map(figures.map(({ topic, id, share }) => [nameOf(topic, id), share]))
 }
 
-/** The members whose handlers were nearly idle, by their own report. */
-export const idleIn = ({ members }: LiveGroup): string[] =>
-  members.flatMap(({ memberId, claims: { load } }) =>
-    load?.partitions.length && areNearlyIdle(sumOf(load.partitions.map(({ share }) => share))) ? memberId : [],
-  )
+/**
+ * The members whose present partitions kept their handlers nearly idle. A member's own report would not do, because it
+ * lacks a busy partition that the rebalance has moved there.
+ */
+export function idleIn(group: LiveGroup): string[] {
+  const shares = sharesOf(group)
+  return group.members.flatMap(({ memberId, claims, assignment }) => {
+    const workers = sumOf(namesOf(assignment.partitions).map(name => shares?.get(name) ?? 0))
+    return shares && claims.load?.partitions.length && areNearlyIdle(workers) ? memberId : []
+  })
+}
 
 /** The partitions that need more than one worker. A report can be weeks old, so only those that still lag are named. */
 export const tooBusyIn = (group: LiveGroup): string[] =>
