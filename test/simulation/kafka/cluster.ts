@@ -58,6 +58,8 @@ export class Cluster {
   refusals = { fetch: 0, commit: 0, transaction: 0, join: 0, heartbeat: 0, group: 0, authentication: 0 }
   /** Until this virtual time the coordinator delays its Heartbeat responses. This simulates a slow coordinator. */
   heartbeatsWaitUntil = 0
+  /** Until this virtual time the coordinator stores commits but does not respond, as if it waited for a dead replica. */
+  commitsWaitUntil = 0
   /** A SASL session's lifetime in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
   saslLifetime = 0
   /** The broker setting group.min.session.timeout.ms. */

@@ -155,7 +155,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
       error: error || (cluster.topics.has(topic) ? 0 : errors.unknownTopicOrPartition),
     }))
     // Kafka responds only after writing the offsets to __consumer_offsets. A delay of 0.2 to 10 ms simulates that.
-    clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
+    const writtenAt = Math.max(clock.now, cluster.commitsWaitUntil) + random.logUniform(0.2, 10)
+    clock.at(writtenAt, null, link.id, () => respond({ topics }))
   },
 
   OffsetFetch({ topics, requireStable }, { broker, cluster, link, log, respond }) {

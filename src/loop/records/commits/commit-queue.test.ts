@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { typeOf } from '../../../cluster/failures'
+import { connectionClosed, typeOf } from '../../../cluster/failures'
 import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, kafkaError } from '../testing/fake-run'
 import { CommitQueue } from './commit-queue'
@@ -27,7 +27,8 @@ function start() {
     await requests[answered++]!.respond(...codes.map(code => ({ error: code && kafkaError(code) })))
     await pass(2000)
   }
-  return { commit, respond, sent: sentCommits, settled, a, assign }
+  const breakConnection = () => requests[answered++]!.fail(connectionClosed('reset'))
+  return { commit, respond, breakConnection, sent: sentCommits, settled, a, assign }
 }
 
 test('a partition has one commit in flight and only its newest queued; other partitions do not wait', async () => {
@@ -47,6 +48,20 @@ test('a refused commit is retried, unless a newer commit of its partition replac
   await respond()
   expect(sent()).toEqual(['0@1', '0@1', '0@2'])
   expect(settled).toEqual(['0@1 ok', '0@2 ok'])
+})
+
+test('a commit without a response is repeated unchanged until it is accepted, and then the newest follows', async () => {
+  const { commit, respond, breakConnection, sent, settled } = start()
+  commit('0@1')
+  await breakConnection()
+  commit('0@2')
+  await pass(2000)
+  await respond(15)
+  commit('0@3')
+  await respond()
+  expect([sent(), settled]).toEqual([['0@1', '0@1', '0@1', '0@3'], []])
+  await respond()
+  expect([sent().length, settled]).toEqual([4, ['0@1 ok', '0@2 ok', '0@3 ok']])
 })
 
 test('the commit of a lost partition is not retried, and fails', async () => {

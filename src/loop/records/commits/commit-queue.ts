@@ -51,18 +51,23 @@ export interface CommitRejection {
 }
 
 interface Pending extends Commit {
-  failure?: CommitFailure
+  failure?: CommitFailure | undefined
   readonly callbacks: Callback[]
   backoff: Backoff
   isBackingOff?: boolean
   /** Whether it was last sent with the package's metadata (see `CommitMetadata`). */
   hasMetadata?: boolean
+  /** The commit of an earlier request that got no response. It is sent instead of `entry` until it is accepted. */
+  unanswered?: PartitionOffset | undefined
 }
 
 /**
  * Sends OffsetCommit requests, and retries them as long as this member holds the partition. Each partition has at most
  * one commit in flight and one queued, and a newer commit replaces the queued one. So an older commit never overwrites
  * a newer one. The commits of different partitions do not wait for each other.
+ *
+ * A commit that got no response is repeated unchanged before a newer one is sent. A coordinator that waits for its
+ * replicas may still read it from the broken connection, but has normally done so by the time it accepts the repeat.
  */
 export class CommitQueue {
   /**
@@ -162,8 +167,8 @@ export class CommitQueue {
     const { coordinator, commitMetadata } = this.run
     const { identity } = coordinator
     const topics = byTopic(commits, pending => {
-      const entry = commitMetadata.addTo(pending.topic, pending.entry)
-      pending.hasMetadata = entry !== pending.entry
+      const entry = commitMetadata.addTo(pending.topic, entryToSend(pending))
+      pending.hasMetadata = entry !== entryToSend(pending)
       return entry
     })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
@@ -193,10 +198,11 @@ export class CommitQueue {
       this.inFlight.delete(pending.name)
       if (this.queued.has(pending.name)) this.unchecked.add(pending.name)
       if (errors[i]) this.failed(pending, errors[i])
-      else this.settle(pending, null)
+      else if (entryToSend(pending) === pending.entry) this.settle(pending, null)
+      else this.requeue(pending, { unanswered: undefined, failure: undefined, isBackingOff: false })
     })
     if (accepted.length > 0)
-      this.run.service.events.committed(() => ({ ...identity, topics: byTopic(accepted, ({ entry }) => entry) }))
+      this.run.service.events.committed(() => ({ ...identity, topics: byTopic(accepted, entryToSend) }))
     this.changed.notify()
     this.send()
   }
@@ -255,19 +261,26 @@ export class CommitQueue {
   }
 
   private retry(pending: Pending, error: unknown, delayMs: number): void {
-    const newer = this.queued.get(pending.name)
-    if (newer && newer.state !== pending.state) {
-      this.settle(pending, this.run.service.rebalanceError())
-      return
-    }
-    const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
-    const { name, backoff } = pending
     const failure = { error, since: pending.failure?.since ?? now() }
-    this.queued.set(name, { ...(newer ?? pending), callbacks, backoff, failure, isBackingOff: true })
-    // If the partition is gone, the next `send()` rejects the commit.
-    this.unchecked.add(name)
+    const unanswered = typeOf(error) ? pending.unanswered : entryToSend(pending)
+    if (!this.requeue(pending, { unanswered, failure, isBackingOff: true })) return
     // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
     this.retryTimer ??= timers.setTimeout(() => this.run.inBackground(() => this.retryNow()), delayMs)
+  }
+
+  /** Merges a commit with the newer one in the queue. Rejects it instead if the partition was lost in between. */
+  private requeue(pending: Pending, changes: Partial<Pending>): boolean {
+    const { name, backoff } = pending
+    const newer = this.queued.get(name)
+    if (newer && newer.state !== pending.state) {
+      this.settle(pending, this.run.service.rebalanceError())
+      return false
+    }
+    const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
+    this.queued.set(name, { ...(newer ?? pending), callbacks, backoff, ...changes })
+    // If the partition is gone, the next `send()` rejects the commit.
+    this.unchecked.add(name)
+    return true
   }
 
   retryNow(): void {
@@ -292,6 +305,8 @@ export class CommitQueue {
 }
 
 export const offsetOf = ({ offset }: Pick<PartitionOffset, 'offset'>): bigint => BigInt(String(offset))
+
+const entryToSend = ({ unanswered, entry }: Pending): PartitionOffset => unanswered ?? entry
 
 const isSame = (a: Commit, b: Commit): boolean =>
   a.state === b.state && offsetOf(a.entry) === offsetOf(b.entry) && a.entry.metadata === b.entry.metadata

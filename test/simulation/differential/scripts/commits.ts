@@ -117,6 +117,21 @@ export default {
     await sleep(1000)
     setTimeout(() => service.sent('JoinGroup').at(-1)!.link.reset(true), 2500)
   }),
+  'a commit does not go back when its connection breaks while the coordinator waits for a replica': async testbed => {
+    const sim = testbed({ partitions: 2 })
+    await sim.start({ eachMessage: () => sleep(20), partitionsConsumedConcurrently: 2 }, quick)
+    await sleep(3000)
+    sim.cluster.heartbeatsWaitUntil = sim.cluster.commitsWaitUntil = sim.now + 4000
+    await sleep(1500)
+    // The end of the short batch commits a part of the long one. That commit waits at the broker, behind a heartbeat.
+    sim.send(0, 10)
+    sim.send(1, 5)
+    await sleep(1000)
+    // Only the member notices the break, so the broker still reads what it has received.
+    for (const { socket } of [...sim.network.links]) socket.destroy(Object.assign(new Error(), { code: 'ECONNRESET' }))
+    await sleep(30_000)
+    sim.expect({ committed: [10, 5] })
+  },
 
   'commitOffsetsIfNecessary() with an offset commits all that is resolved': commitsWith('0'),
   'commitOffsetsIfNecessary() with an array commits all that is resolved': commitsWith([at(1)]),
