@@ -82,6 +82,11 @@ export class CoordinatorConnections {
     return this.channels ? keyOf(this.channels.address) : ''
   }
 
+  /** How many requests await their response on the connection for commits. */
+  get requestsOnMain(): number {
+    return this.channels?.main.inFlight ?? 0
+  }
+
   open(instanceId: string | null): void {
     this.isClosed = false
     this.instanceId = instanceId

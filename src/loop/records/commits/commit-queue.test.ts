@@ -9,8 +9,9 @@ import { CommitQueue } from './commit-queue'
  * metadata. `respond(27, 0)` answers the oldest open request, with one Kafka error code for each of its partitions; 0 or
  * no code means success.
  */
-function start() {
-  const { run, requests, sentCommits, a, assign } = fakeRun()
+function start({ requestsOnMain = 1 } = {}) {
+  const { run, requests, sentCommits, a, assign, coordinator } = fakeRun()
+  coordinator.requestsOnMain = requestsOnMain
   const queue = new CommitQueue(run)
   const settled: string[] = []
   const commit = (...commits: string[]) => {
@@ -50,8 +51,8 @@ test('a refused commit is retried, unless a newer commit of its partition replac
   expect(settled).toEqual(['0@1 ok', '0@2 ok'])
 })
 
-test('a commit without a response is repeated unchanged until it is accepted, and then the newest follows', async () => {
-  const { commit, respond, breakConnection, sent, settled } = start()
+test('a commit that may arrive late is retried until it is accepted, and then the newest follows', async () => {
+  const { commit, respond, breakConnection, sent, settled } = start({ requestsOnMain: 2 })
   commit('0@1')
   await breakConnection()
   commit('0@2')
@@ -59,9 +60,34 @@ test('a commit without a response is repeated unchanged until it is accepted, an
   await respond(15)
   commit('0@3')
   await respond()
-  expect([sent(), settled]).toEqual([['0@1', '0@1', '0@1', '0@3'], []])
+  expect([sent(), settled]).toEqual([['0@1', '0@1', '0@1', '0@3'], ['0@1 ok']])
   await respond()
   expect([sent().length, settled]).toEqual([4, ['0@1 ok', '0@2 ok', '0@3 ok']])
+})
+
+test.each([
+  ['a lower one, as after a seek', 2, '0@2'],
+  ['a higher one if it has not waited behind another request', 1, '0@9'],
+])('a commit without a response is replaced by %s', async (_, requestsOnMain, newer) => {
+  const { commit, respond, breakConnection, sent, settled } = start({ requestsOnMain })
+  commit('0@5')
+  await breakConnection()
+  commit(newer)
+  await pass(2000)
+  await respond()
+  expect(sent()).toEqual(['0@5', newer])
+  expect(settled).toEqual(['0@5 ok', `${newer} ok`])
+})
+
+test('a commit that waits for the retry of an older one does not fail with it', async () => {
+  const { commit, respond, breakConnection, settled } = start({ requestsOnMain: 2 })
+  commit('0@1@too large')
+  await breakConnection()
+  commit('0@2')
+  await pass(2000)
+  await respond(12)
+  await respond()
+  expect(settled).toEqual(['0@1@too large OFFSET_METADATA_TOO_LARGE', '0@2 ok'])
 })
 
 test('the commit of a lost partition is not retried, and fails', async () => {

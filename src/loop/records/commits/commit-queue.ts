@@ -51,14 +51,14 @@ export interface CommitRejection {
 }
 
 interface Pending extends Commit {
-  failure?: CommitFailure | undefined
+  failure?: CommitFailure
   readonly callbacks: Callback[]
   backoff: Backoff
   isBackingOff?: boolean
   /** Whether it was last sent with the package's metadata (see `CommitMetadata`). */
   hasMetadata?: boolean
-  /** The commit of an earlier request that got no response. It is sent instead of `entry` until it is accepted. */
-  unanswered?: PartitionOffset | undefined
+  /** Whether it was sent behind another request and got no response, so that the broker may still read it. */
+  mayArriveLate?: boolean
 }
 
 /**
@@ -66,8 +66,9 @@ interface Pending extends Commit {
  * one commit in flight and one queued, and a newer commit replaces the queued one. So an older commit never overwrites
  * a newer one. The commits of different partitions do not wait for each other.
  *
- * A commit that got no response is repeated unchanged before a newer one is sent. A coordinator that waits for its
- * replicas may still read it from the broken connection, but has normally done so by the time it accepts the repeat.
+ * A coordinator that waits for its replicas leaves a connection's later requests unread, and may read them after the
+ * connection has broken. So a commit that may arrive late is retried until it is accepted, before a higher one is sent.
+ * By then the coordinator has normally caught up. A lower commit does not wait, because the higher one would skip records.
  */
 export class CommitQueue {
   /**
@@ -85,6 +86,8 @@ export class CommitQueue {
   private usualMs = 0
   private readonly queued = new Map<string, Pending>()
   private readonly inFlight = new Map<string, Pending>()
+  /** The commits that have failed, until they are sent again. They are older than the queued ones. */
+  private readonly retries = new Map<string, Pending>()
   /**
    * The partitions whose queued commit the next `send()` has to look at. A commit that is backing off, or waits for a
    * commit in flight, is taken out of this set until that wait ends.
@@ -107,26 +110,26 @@ export class CommitQueue {
   }
 
   get isEmpty(): boolean {
-    return this.isIdle && this.queued.size === 0
+    return this.isIdle && this.queued.size + this.retries.size === 0
   }
 
   /** The partitions that have a commit queued or in flight. */
   get names(): string[] {
-    return [...new Set([...this.queued.keys(), ...this.inFlight.keys()])]
+    return [...new Set([...this.queued.keys(), ...this.retries.keys(), ...this.inFlight.keys()])]
   }
 
   get oldestFailure(): CommitFailure | undefined {
-    const failures = [...this.queued.values(), ...this.inFlight.values()].flatMap(({ failure }) => failure ?? [])
+    const failures = [...this.retries.values(), ...this.inFlight.values()].flatMap(({ failure }) => failure ?? [])
     return failures.sort((a, b) => a.since - b.since)[0]
   }
 
   /** The partition's newest commit that is queued or in flight; undefined if it has none. */
   latest(name: string): Commit | undefined {
-    return this.queued.get(name) ?? this.inFlight.get(name)
+    return this.queued.get(name) ?? this.retries.get(name) ?? this.inFlight.get(name)
   }
 
   hasUnsent(name: string): boolean {
-    return this.queued.has(name)
+    return this.queued.has(name) || this.retries.has(name)
   }
 
   add(commit: Commit, callback: Callback): void {
@@ -151,37 +154,64 @@ export class CommitQueue {
     const commits: Pending[] = []
     for (const name of this.unchecked) {
       this.unchecked.delete(name)
-      const pending = this.queued.get(name)
-      if (!pending) continue
-      const isLost = pending.state ? pending.state.partition.phase === 'gone' : !this.run.membership.isAlive
-      if (!isLost && (pending.isBackingOff || this.inFlight.has(name))) continue
-      this.queued.delete(name)
-      if (isLost) this.settle(pending, this.run.service.rebalanceError())
-      else commits.push(pending)
+      this.rejectIfLost(this.retries, name)
+      this.rejectIfLost(this.queued, name)
+      const next = this.takeNext(name)
+      if (next) commits.push(next)
     }
     if (commits.length > 0) this.run.inBackground(() => this.request(commits))
     this.waits.update()
+  }
+
+  private rejectIfLost(commits: Map<string, Pending>, name: string): void {
+    const pending = commits.get(name)
+    if (!pending || (pending.state ? pending.state.partition.phase !== 'gone' : this.run.membership.isAlive)) return
+    commits.delete(name)
+    this.settle(pending, this.run.service.rebalanceError())
+  }
+
+  /** Takes the commit that the partition may send now, if any. A newer commit normally replaces a failed one. */
+  private takeNext(name: string): Pending | undefined {
+    const retry = this.retries.get(name)
+    const newer = this.queued.get(name)
+    if (retry?.isBackingOff || this.inFlight.has(name)) return undefined
+    this.retries.delete(name)
+    if (!newer || (retry?.mayArriveLate && offsetOf(retry.entry) < offsetOf(newer.entry))) return retry
+    this.queued.delete(name)
+    if (!retry) return newer
+    return {
+      ...retry,
+      ...newer,
+      backoff: retry.backoff,
+      callbacks: [...new Set([...retry.callbacks, ...newer.callbacks])],
+    }
   }
 
   private async request(commits: readonly Pending[]): Promise<void> {
     const { coordinator, commitMetadata } = this.run
     const { identity } = coordinator
     const topics = byTopic(commits, pending => {
-      const entry = commitMetadata.addTo(pending.topic, entryToSend(pending))
-      pending.hasMetadata = entry !== entryToSend(pending)
+      const entry = commitMetadata.addTo(pending.topic, pending.entry)
+      pending.hasMetadata = entry !== pending.entry
       return entry
     })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
     const sentAt = now()
     const watched = this.overdue.begin(this.usualMs + overdueMs, Number.POSITIVE_INFINITY, this.becameOverdue)
     let errors: unknown[]
+    let isBehindOthers = false
     try {
       const { groupId, memberId, groupGenerationId } = identity
       const request = { groupId, memberId, groupGenerationId, topics }
-      const results = byName(await coordinator.send(broker => broker.offsetCommit(request)))
+      const response = await coordinator.send(broker => {
+        isBehindOthers = coordinator.requestsOnMain > 1
+        return broker.offsetCommit(request)
+      })
+      const results = byName(response)
       errors = commits.map(({ name }) => errorOf(results.get(name)))
     } catch (error) {
       errors = commits.map(() => error)
+      if (isBehindOthers && !typeOf(error)) for (const pending of commits) pending.mayArriveLate = true
     }
     this.overdue.end(watched)
     const accepted = commits.filter((_, i) => !errors[i])
@@ -198,11 +228,10 @@ export class CommitQueue {
       this.inFlight.delete(pending.name)
       if (this.queued.has(pending.name)) this.unchecked.add(pending.name)
       if (errors[i]) this.failed(pending, errors[i])
-      else if (entryToSend(pending) === pending.entry) this.settle(pending, null)
-      else this.requeue(pending, { unanswered: undefined, failure: undefined, isBackingOff: false })
+      else this.settle(pending, null)
     })
     if (accepted.length > 0)
-      this.run.service.events.committed(() => ({ ...identity, topics: byTopic(accepted, entryToSend) }))
+      this.run.service.events.committed(() => ({ ...identity, topics: byTopic(accepted, ({ entry }) => entry) }))
     this.changed.notify()
     this.send()
   }
@@ -261,32 +290,19 @@ export class CommitQueue {
   }
 
   private retry(pending: Pending, error: unknown, delayMs: number): void {
-    const failure = { error, since: pending.failure?.since ?? now() }
-    const unanswered = typeOf(error) ? pending.unanswered : entryToSend(pending)
-    if (!this.requeue(pending, { unanswered, failure, isBackingOff: true })) return
+    pending.failure = { error, since: pending.failure?.since ?? now() }
+    pending.isBackingOff = true
+    this.retries.set(pending.name, pending)
+    // If the partition is gone, the next `send()` rejects the commit.
+    this.unchecked.add(pending.name)
     // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
     this.retryTimer ??= timers.setTimeout(() => this.run.inBackground(() => this.retryNow()), delayMs)
-  }
-
-  /** Merges a commit with the newer one in the queue. Rejects it instead if the partition was lost in between. */
-  private requeue(pending: Pending, changes: Partial<Pending>): boolean {
-    const { name, backoff } = pending
-    const newer = this.queued.get(name)
-    if (newer && newer.state !== pending.state) {
-      this.settle(pending, this.run.service.rebalanceError())
-      return false
-    }
-    const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
-    this.queued.set(name, { ...(newer ?? pending), callbacks, backoff, ...changes })
-    // If the partition is gone, the next `send()` rejects the commit.
-    this.unchecked.add(name)
-    return true
   }
 
   retryNow(): void {
     timers.clearTimeout(this.retryTimer)
     this.retryTimer = undefined
-    for (const pending of this.queued.values()) {
+    for (const pending of this.retries.values()) {
       pending.isBackingOff = false
       this.unchecked.add(pending.name)
     }
@@ -305,8 +321,6 @@ export class CommitQueue {
 }
 
 export const offsetOf = ({ offset }: Pick<PartitionOffset, 'offset'>): bigint => BigInt(String(offset))
-
-const entryToSend = ({ unanswered, entry }: Pending): PartitionOffset => unanswered ?? entry
 
 const isSame = (a: Commit, b: Commit): boolean =>
   a.state === b.state && offsetOf(a.entry) === offsetOf(b.entry) && a.entry.metadata === b.entry.metadata
