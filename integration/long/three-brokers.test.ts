@@ -1,16 +1,24 @@
 /**
  * Tests on a cluster of three brokers in three racks: rack-aware assignment (KIP-881), fetching from the nearest
- * replica (KIP-392), and random faults as in `npm run chaos`, which runs for longer and with other seeds.
+ * replica (KIP-392), a coordinator that waits for a replica, and random faults as in `npm run chaos`, which runs for
+ * longer and with other seeds.
  */
+import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { clusterOptions } from '../../test/support/chaos/cluster'
+import type { ISocketFactory } from 'kafkajs'
+import { clientOf } from '../../test/support/broker-view'
+import { clusterOptions, controllerOf, coordinatorOf, inSync } from '../../test/support/chaos/cluster'
+import { readOffsetsLog } from '../../test/support/chaos/offsets-log'
 import { problems } from '../../test/support/chaos/report'
 import { runChaos } from '../../test/support/chaos/run'
 import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
 import type { MemberProcess } from '../../test/support/member-process'
+import { root } from '../../test/support/root'
 import { startGroup } from '../../test/support/shared-kafka'
 import { createTopics } from '../../test/support/topics'
-import { say, until } from '../../test/support/wait'
+import { say, sleep, until } from '../../test/support/wait'
+
+const { cooperativeStickyAssignor }: typeof import('../../src') = require(root)
 
 const racks = ['north', 'south', 'west']
 let kafka: RunningKafka
@@ -58,6 +66,40 @@ test('records are read from the nearest replica, before and after a join', async
   await a.stop()
   expect((await group.settled()).moved).toBe(6)
   await group.everyRecordOnce()
+})
+
+test('a commit does not go back when its connection breaks while the coordinator waits for a replica', async () => {
+  const [topic, groupId] = ['late', 'late']
+  await startGroup({ topics: { [topic]: 2 }, traffic: 0 }, kafka)
+  const sockets: Socket[] = []
+  const socketFactory: ISocketFactory = ({ host, port, onConnect }) => {
+    sockets.push(connect({ host, port, noDelay: true }, onConnect))
+    return sockets.at(-1)!
+  }
+  const partitionAssigners = [cooperativeStickyAssignor({ stateDirectory: false })]
+  const consumer = clientOf(kafka, { socketFactory }).consumer({ groupId, partitionAssigners })
+  const commit = (partition: number, offset: string) => consumer.commitOffsets([{ topic, partition, offset }])
+  try {
+    await consumer.connect()
+    await consumer.subscribe({ topic, fromBeginning: true })
+    await consumer.run({ autoCommit: false, eachMessage: async () => {} })
+    await inSync(kafka, topic)
+    const leaders = [await coordinatorOf(kafka), await controllerOf(kafka)]
+    const replica = kafka.nodes.find(node => !leaders.includes(node))!
+    await replica.pause()
+    // The first commit waits for the replica, the second behind it on the connection, and the third in the consumer.
+    const commits = Promise.all([commit(1, '1'), commit(0, '1'), commit(0, '2')])
+    await sleep(500)
+    // The broker sees an orderly close, as it does behind a proxy, and so goes on to read what it has received.
+    for (const socket of sockets) socket.destroy(new Error('broken'))
+    await commits.finally(() => replica.resume())
+  } finally {
+    await consumer.disconnect()
+  }
+  await inSync(kafka, topic)
+  const log = await readOffsetsLog(kafka, groupId)
+  const offsets = log.flatMap(entry => (entry.type === 'commit' && entry.partition === 0 ? entry.offset : []))
+  expect(offsets.join(' ')).toMatch(/^(1 )+2( 2)*$/)
 })
 
 test('members, links, brokers and topics fail at random: the group breaks no rule, and recovers', async () => {
